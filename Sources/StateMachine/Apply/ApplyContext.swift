@@ -168,8 +168,9 @@ final class ApplyContext {
             vectors = nil
             caller = nil
         }
+        var applier = Applier(context: self)
         guard var idempotency = envelope.idempotency else {
-            return OutcomeCodec.encode(try execute(envelope.command))
+            return OutcomeCodec.encode(try envelope.command.accept(&applier))
         }
         if StoreMutant.sessionsIgnoreClient, let dash = idempotency.key.lastIndex(of: "-") {
             idempotency.key = String(idempotency.key[dash...])
@@ -178,78 +179,25 @@ final class ApplyContext {
             return earlier.requestDigest == idempotency.requestDigest || StoreMutant.sessionsIgnoreClient
                 ? earlier.outcome : OutcomeCodec.encode(.idempotencyMismatch)
         }
-        let outcome = OutcomeCodec.encode(try execute(envelope.command))
+        let outcome = OutcomeCodec.encode(try envelope.command.accept(&applier))
         try keepSession(idempotency, outcome: outcome)
         return outcome
     }
+}
 
-    private func execute(_ typed: Command) throws(StoreError) -> Outcome {
-        let command = try spelled(typed)
-        switch command {
-        case .store(let command):
-            return try storeUngoverned(command)
-        case .storeBatch(let commands):
-            var outcomes: [Outcome] = []
-            outcomes.reserveCapacity(commands.count)
-            for command in commands {
-                // A policy holds at every door.
-                let isGoverned = meta.keepsPromises && !StoreMutant.passesByPolicies
-                outcomes.append(isGoverned ? try storeUngoverned(command) : try store(command))
-            }
-            return .storedBatch(outcomes)
-        case .update(let command):
-            return try update(command)
-        case .delete(let command):
-            return try delete(command)
-        case .touch(let command):
-            return try touch(command)
-        case .setRegister(let command):
-            return try setRegister(command)
-        case .governed, .decide, .link, .unlink, .invalidate, .registerEntity, .setStandard, .clearStandard,
-            .registerAgent, .archive, .restore, .purge, .collect, .forget, .consolidate, .importRows, .subscribe,
-            .unsubscribe, .settle, .setVectors, .push, .notePeers, .askTime, .tellTime, .mergeRows, .migrateRows:
-            guard command.featureLevel <= meta.featureLevel else {
-                throw StoreError(
-                    doing: "apply index \(index)",
-                    message: "its command belongs to feature level \(command.featureLevel), which the cluster has not "
-                        + "reached at this index")
-            }
-            return try executeOnTables(command)
-        }
-    }
+private struct Applier: CommandVisitor {
+    let context: ApplyContext
 
-    /// The commands from feature level 2 on.
-    private func executeOnTables(_ command: Command) throws(StoreError) -> Outcome {
-        switch command {
-        case .governed(let command): return try governed(command)
-        case .decide(let command): return try decide(command)
-        case .link(let command): return try link(command)
-        case .unlink(let command): return try unlink(command)
-        case .invalidate(let command): return try invalidate(command)
-        case .registerEntity(let command): return try registerEntity(command)
-        case .setStandard(let command): return try setStandard(command)
-        case .clearStandard(let command): return try clearStandard(command)
-        case .registerAgent(let command): return try registerAgent(command)
-        case .archive(let command): return try archive(command)
-        case .restore(let command): return try restore(command)
-        case .purge(let command): return try purge(command)
-        case .collect(let command): return try collect(command)
-        case .forget(let command): return try forget(command)
-        case .consolidate(let command): return try consolidate(command)
-        case .importRows(let command): return try importRows(command)
-        case .subscribe(let command): return try subscribe(command)
-        case .unsubscribe(let command): return try unsubscribe(command)
-        case .settle(let command): return try settle(command)
-        case .setVectors(let command): return try setVectors(command)
-        case .push(let command): return try push(command)
-        case .notePeers(let command): return try notePeers(command)
-        case .askTime(let command): return try askTime(command)
-        case .tellTime(let command): return try tellTime(command)
-        case .mergeRows(let command): return try mergeRows(command)
-        case .migrateRows(let command): return try migrateRows(command)
-        case .store, .storeBatch, .update, .delete, .touch, .setRegister:
-            throw StoreError(doing: "apply index \(index)", message: "\(command.featureLevel) is no level of tables")
+    func visit<Definition: CommandDefinition>(_ typed: Definition) throws(StoreError) -> Outcome {
+        guard Definition.featureLevel <= context.meta.featureLevel else {
+            throw StoreError(
+                doing: "apply index \(context.index)",
+                message: "its command belongs to feature level \(Definition.featureLevel), which the cluster has not "
+                    + "reached at this index")
         }
+        var command = typed
+        if context.meta.hasChanges { try command.spellNamespaces(in: context) }
+        return try command.apply(in: context)
     }
 }
 

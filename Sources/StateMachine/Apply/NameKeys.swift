@@ -96,46 +96,4 @@ extension ApplyContext {
             try insert(.standards, [.text(namespace)] + values.dropFirst())
         }
     }
-
-    // MARK: commands
-
-    /// The command with the namespaces that it names as they are called here.
-    func spelled(_ command: Command) throws(StoreError) -> Command {
-        guard changeCounters != nil else { return command }
-        switch command {
-        case .store(let store): return .store(try spelled(store))
-        case .storeBatch(var stores):
-            for place in stores.indices { stores[place] = try spelled(stores[place]) }
-            return .storeBatch(stores)
-        case .update(var update):
-            update.namespace = try update.namespace.map { (name) throws(StoreError) in try spelled(name) }
-            return .update(update)
-        case .governed(var governed):
-            guard case .store(let store) = governed.action else { return command }
-            governed.action = .store(try spelled(store))
-            return .governed(governed)
-        case .registerEntity(var entity):
-            entity.namespace = try spelled(entity.namespace)
-            return .registerEntity(entity)
-        case .setStandard(var standard):
-            standard.namespace = try spelled(standard.namespace)
-            return .setStandard(standard)
-        case .clearStandard(var standard):
-            standard.namespace = try spelled(standard.namespace)
-            return .clearStandard(standard)
-        case .forget(var forget):
-            forget.namespace = try forget.namespace.map { (name) throws(StoreError) in try spelled(name) }
-            return .forget(forget)
-        case .consolidate(var consolidate):
-            consolidate.namespace = try spelled(consolidate.namespace)
-            return .consolidate(consolidate)
-        default: return command
-        }
-    }
-
-    private func spelled(_ store: StoreCommand) throws(StoreError) -> StoreCommand {
-        var store = store
-        store.namespace = try spelled(store.namespace)
-        return store
-    }
 }

@@ -1,7 +1,4 @@
-/// How the bodies of commands from version 2 on are written and read.
-///
-/// Owns: the protocol and the readers that several bodies share. Must never: know an individual command.
-
+/// A body is a command, or a part of one, that writes and reads its own bytes.
 protocol CommandBody: Hashable, Sendable {
     func write(to writer: inout ByteWriter)
     /// - Throws: naming the field, for any bytes that `write` does not make.
@@ -20,6 +17,14 @@ extension ByteReader {
 
     mutating func ids(_ what: String) throws(CodecError) -> [String] {
         try texts(what, countMax: CommandLimits.idsMax, bytesMax: CommandLimits.textBytesMax)
+    }
+
+    mutating func tags() throws(CodecError) -> [String] {
+        try texts("tags", countMax: CommandLimits.tagsMax, bytesMax: CommandLimits.textBytesMax)
+    }
+
+    mutating func expectedVersion() throws(CodecError) -> UInt64? {
+        try bool("expected version") ? try varint("expected version") : nil
     }
 
     mutating func tier(_ what: String) throws(CodecError) -> Tier {

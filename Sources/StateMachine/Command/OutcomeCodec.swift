@@ -312,11 +312,11 @@ public enum OutcomeCodec {
 
     static func readMemory(from reader: inout ByteReader) throws(CodecError) -> Memory {
         let id = try text("id", from: &reader)
-        let tier = try CommandCodec.readTier(from: &reader)
+        let tier = try reader.tier("tier")
         let namespace = try text("namespace", from: &reader)
         let title = try text("title", from: &reader)
         let content = try text("content", from: &reader)
-        let tags = try CommandCodec.readTags(from: &reader)
+        let tags = try reader.tags()
         let priority = try reader.integer("priority")
         let confidence = try reader.finite("confidence")
         let source = try text("source", from: &reader)

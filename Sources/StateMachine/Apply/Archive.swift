@@ -1,0 +1,89 @@
+/// The archive keeps every field of a memory that leaves the store. The commands that fill and empty it share this
+/// file.
+
+extension ApplyContext {
+    func archive(
+        _ existing: MemoryRow, reason: String, at: String, as kind: ChangeKind
+    ) throws(StoreError) {
+        try keepInArchive(existing.memory, reason: reason, at: at)
+        try remove(existing, as: kind, isArchived: true)
+    }
+
+    /// Under its id. What the archive has there already, and says something else, moves to an id of its own: nothing that
+    /// was archived makes room for another text.
+    func keepInArchive(_ memory: Memory, reason: String, at: String) throws(StoreError) {
+        let values = ArchivedMemory.values(memory, at: at, reason: reason)
+        guard let before = try archivedRow(memory.id) else { return try insert(.archive, values) }
+        let isSame =
+            before.memory.title.hasSameBytes(as: memory.title) && before.memory.content.hasSameBytes(as: memory.content)
+        if meta.keepsPromises, !isSame {
+            var earlier = before.memory
+            var copy = 0
+            repeat {
+                copy += 1
+                earlier.id = "\(memory.id)-\(index)" + (copy == 1 ? "" : "-\(copy)")
+            } while try isArchived(earlier.id)
+            try insert(.archive, ArchivedMemory.values(earlier, at: before.archivedAt, reason: before.reason))
+        }
+        try update(.archive, values)
+    }
+
+    func isArchived(_ id: String) throws(StoreError) -> Bool {
+        try row("SELECT 1 FROM archive WHERE id = ?1", [.text(id)]) { _ in true } ?? false
+    }
+
+    func archivedRow(_ id: String) throws(StoreError) -> ArchivedMemory? {
+        try row("SELECT \(ArchivedMemory.columns) FROM archive WHERE id = ?1", [.text(id)]) { ArchivedMemory($0) }
+    }
+
+    // MARK: what goes by itself, or by what it says
+
+    func drop(
+        _ row: MemoryRow, archives: Bool, reason: String, at: String, as kind: ChangeKind
+    ) throws(StoreError) {
+        if archives {
+            try archive(row, reason: reason, at: at, as: kind)
+        } else {
+            try remove(row, as: kind)
+        }
+    }
+
+    func memory(row number: Int64) throws(StoreError) -> MemoryRow? {
+        try row("SELECT \(MemoryRow.columns) FROM memories WHERE row = ?1", [.integer(number)]) { MemoryRow($0) }
+    }
+}
+
+/// A row of `archive`.
+public struct ArchivedMemory: Hashable, Sendable {
+    /// As it was; version 0.
+    public var memory: Memory
+    /// JSON text, as v0.6.3 shows it.
+    public var tagsText: String
+    public var archivedAt: String
+    public var reason: String
+
+    static let columns = Table.archive.columns.joined(separator: ", ")
+    static func values(_ memory: Memory, at: String, reason: String) -> [Value] {
+        [
+            .text(memory.id), .integer(Int64(memory.tier.rawValue)), .count(memory.priority),
+            .double(memory.confidence), .count(memory.accessCount), .text(memory.createdAt), .text(memory.updatedAt),
+            .optional(memory.lastAccessedAt), .optional(memory.expiresAt), .text(memory.source),
+            .text(memory.namespace), .text(memory.title), .text(TagsText.encode(memory.tags)), .text(memory.metadata),
+            .text(memory.content), .text(at), .text(reason),
+        ]
+    }
+
+    /// Reads the current row of a statement that selected `columns`.
+    init(_ statement: Statement) {
+        tagsText = statement.text(12)
+        memory = Memory(
+            id: statement.text(0), tier: Tier(rawValue: UInt8(truncatingIfNeeded: statement.int64(1))) ?? .mid,
+            namespace: statement.text(10), title: statement.text(11), content: statement.text(14),
+            tags: TagsText.decode(tagsText), priority: Int(statement.int64(2)), confidence: statement.double(3),
+            source: statement.text(9), accessCount: Int(statement.int64(4)), createdAt: statement.text(5),
+            updatedAt: statement.text(6), lastAccessedAt: statement.optionalText(7),
+            expiresAt: statement.optionalText(8), metadata: statement.text(13), version: 0)
+        archivedAt = statement.text(15)
+        reason = statement.text(16)
+    }
+}

@@ -1,0 +1,43 @@
+/// This command moves memories out of sight, by exact id.
+public struct ArchiveCommand: CommandDefinition {
+    static let number: UInt8 = 25
+    static let featureLevel = FeatureLevel.tables
+
+    public var ids: [String]
+    public var reason: String
+    public var at: String
+    public init(ids: [String], reason: String, at: String) {
+        self.ids = ids
+        self.reason = reason
+        self.at = at
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.texts(ids)
+        writer.text(reason)
+        writer.text(at)
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        ids = try reader.ids("ids")
+        reason = try reader.text("reason")
+        at = try reader.text("at")
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.archive(self) }
+}
+
+extension ApplyContext {
+    func archive(_ command: ArchiveCommand) throws(StoreError) -> Outcome {
+        var archived: [String] = []
+        var missing: [String] = []
+        for id in command.ids {
+            guard let existing = try memory(id: id) else {
+                missing.append(id)
+                continue
+            }
+            try archive(existing, reason: command.reason, at: command.at, as: .archived)
+            archived.append(id)
+        }
+        return .archived(ids: archived, missing: missing)
+    }
+}

@@ -1,0 +1,30 @@
+/// This command asks every voter for its clock; the index of the entry names the round.
+public struct AskTimeCommand: CommandDefinition {
+    static let number: UInt8 = 50
+    static let featureLevel = FeatureLevel.changes
+
+    /// Node ids.
+    public var voters: [UInt64]
+    public init(voters: [UInt64]) { self.voters = voters }
+
+    func write(to writer: inout ByteWriter) {
+        writer.varint(UInt64(voters.count))
+        for voter in voters { writer.varint(voter) }
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        voters = []
+        for _ in 0..<(try reader.length("voters", max: CommandLimits.votersMax)) {
+            voters.append(try reader.varint("voter"))
+        }
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.askTime(self) }
+}
+
+extension ApplyContext {
+    func askTime(_ command: AskTimeCommand) throws(StoreError) -> Outcome {
+        agreedTime.ask(round: index, voters: command.voters)
+        try keepAgreedTime()
+        return .counted(command.voters.count)
+    }
+}

@@ -1,0 +1,26 @@
+/// This command takes the standard of a namespace away; the memory stays.
+public struct ClearStandardCommand: CommandDefinition {
+    static let number: UInt8 = 23
+    static let featureLevel = FeatureLevel.tables
+
+    public var namespace: String
+    public init(namespace: String) { self.namespace = namespace }
+
+    func write(to writer: inout ByteWriter) { writer.text(namespace) }
+    init(from reader: inout ByteReader) throws(CodecError) { namespace = try reader.text("namespace") }
+
+    mutating func spellNamespaces(in context: ApplyContext) throws(StoreError) {
+        namespace = try context.spelled(namespace)
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.clearStandard(self) }
+}
+
+extension ApplyContext {
+    func clearStandard(_ command: ClearStandardCommand) throws(StoreError) -> Outcome {
+        guard try standard(of: command.namespace) != nil else { return .counted(0) }
+        try removeStandard(command.namespace)
+        try record(.standardCleared, id: command.namespace)
+        return .counted(1)
+    }
+}

@@ -1,0 +1,124 @@
+import JSON
+
+/// This command replaces several memories by one.
+public struct ConsolidateCommand: CommandDefinition {
+    static let number: UInt8 = 30
+    static let featureLevel = FeatureLevel.tables
+
+    /// Exact ids, each once.
+    public var ids: [String]
+    /// Of the new memory.
+    public var id: String
+    public var title: String
+    public var summary: String
+    public var namespace: String
+    public var tier: Tier
+    public var source: String
+    /// Who consolidates.
+    public var agentID: String
+    public var at: String
+    public init(
+        ids: [String], id: String, title: String, summary: String, namespace: String, tier: Tier, source: String,
+        agentID: String, at: String
+    ) {
+        self.ids = ids
+        self.id = id
+        self.title = title
+        self.summary = summary
+        self.namespace = namespace
+        self.tier = tier
+        self.source = source
+        self.agentID = agentID
+        self.at = at
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.texts(ids)
+        writer.text(id)
+        writer.text(title)
+        writer.text(summary)
+        writer.text(namespace)
+        writer.byte(tier.rawValue)
+        writer.text(source)
+        writer.text(agentID)
+        writer.text(at)
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        ids = try reader.ids("ids")
+        id = try reader.text("id")
+        title = try reader.text("title")
+        summary = try reader.text("summary")
+        namespace = try reader.text("namespace")
+        tier = try reader.tier("tier")
+        source = try reader.text("source")
+        agentID = try reader.text("agent_id")
+        at = try reader.text("at")
+    }
+
+    mutating func spellNamespaces(in context: ApplyContext) throws(StoreError) {
+        namespace = try context.spelled(namespace)
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.consolidate(self) }
+}
+
+extension ApplyContext {
+    func consolidate(_ command: ConsolidateCommand) throws(StoreError) -> Outcome {
+        var sources: [MemoryRow] = []
+        for id in command.ids {
+            guard let row = try memory(id: id) else { return .refused(.memoryMissing, detail: id) }
+            sources.append(row)
+        }
+        if let owner = try memory(alike: command.namespace, command.title)?.memory {
+            return .titleTaken(title: command.title, namespace: command.namespace, ownerID: owner.id)
+        }
+        guard try memory(id: command.id) == nil else { return .idTaken(id: command.id) }
+        let memory = Consolidation.memory(command, of: sources.map(\.memory), version: index)
+        guard memory.metadata.utf8.count <= ApplyLimits.metadataBytesMax else {
+            return .refused(.metadataTooLarge, detail: "\(memory.metadata.utf8.count)")
+        }
+        guard memory.tags.count <= ApplyLimits.tagsMax else {
+            return .refused(.tooManyTags, detail: "\(ApplyLimits.tagsMax)")
+        }
+        for source in sources { try remove(source) }
+        try insert(memory)
+        return .stored(id: memory.id, version: index, created: true)
+    }
+}
+
+/// What several memories become, free of the database.
+enum Consolidation {
+    static func memory(_ command: ConsolidateCommand, of sources: [Memory], version: UInt64) -> Memory {
+        let tags = sources.flatMap(\.tags).map { Array($0.utf8) }.sorted { $0.lexicographicallyPrecedes($1) }
+        var union: [[UInt8]] = []
+        for tag in tags where union.last != tag { union.append(tag) }
+        // Sums of counts that are capped each cannot overflow.
+        let accesses = sources.reduce(0) { $0 + $1.accessCount }
+        return Memory(
+            id: command.id, tier: command.tier, namespace: command.namespace, title: command.title,
+            content: command.summary, tags: union.map { String(decoding: $0, as: UTF8.self) },
+            priority: sources.reduce(5) { max($0, $1.priority) }, confidence: 1, source: command.source,
+            accessCount: min(accesses, Int(TouchRule.accessCountMax)), createdAt: command.at, updatedAt: command.at,
+            lastAccessedAt: nil, expiresAt: nil, metadata: metadata(command, of: sources), version: version)
+    }
+
+    /// The sources' in the order of the ids, later keys over earlier ones, without their authors.
+    private static func metadata(_ command: ConsolidateCommand, of sources: [Memory]) -> String {
+        var merged = JSONObject()
+        var authors: [String] = []
+        for source in sources {
+            for member in source.metadataObject.members where member.key != "agent_id" {
+                merged[member.key] = member.value
+            }
+            if let author = MetadataFields(metadata: source.metadata).agentID,
+                !authors.contains(where: { $0.hasSameBytes(as: author) })
+            {
+                authors.append(author)
+            }
+        }
+        merged["derived_from"] = .array(command.ids.map { .string($0) })
+        merged["agent_id"] = .string(command.agentID)
+        if !authors.isEmpty { merged["consolidated_from_agents"] = .array(authors.map { .string($0) }) }
+        return merged.text
+    }
+}

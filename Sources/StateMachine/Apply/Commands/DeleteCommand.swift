@@ -1,0 +1,34 @@
+/// This command deletes one memory for good, with its links and its place as a standard.
+public struct DeleteCommand: CommandDefinition {
+    static let number: UInt8 = 4
+    static let featureLevel = FeatureLevel.founding
+
+    public var id: String
+    public var expectedVersion: UInt64?
+    public init(id: String, expectedVersion: UInt64? = nil) {
+        self.id = id
+        self.expectedVersion = expectedVersion
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.text(id)
+        writer.optional(expectedVersion) { $0.varint($1) }
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        id = try reader.text("id")
+        expectedVersion = try reader.expectedVersion()
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.delete(self) }
+}
+
+extension ApplyContext {
+    func delete(_ command: DeleteCommand) throws(StoreError) -> Outcome {
+        guard let existing = try memory(id: command.id) else { return .notFound }
+        if let expected = command.expectedVersion, expected != existing.memory.version {
+            return .versionConflict(current: existing.memory)
+        }
+        try remove(existing)
+        return .deleted(id: existing.memory.id)
+    }
+}

@@ -1,0 +1,131 @@
+/// This command takes in rows as another store had them. They are merged like any store, but new ones keep their times
+/// and counts. An archive, alias or standard that exists is never overwritten.
+public struct ImportCommand: CommandDefinition {
+    static let number: UInt8 = 31
+    static let featureLevel = FeatureLevel.tables
+
+    public var memories: [ImportedMemory]
+    public var links: [ImportedLink]
+    public var aliases: [ImportedAlias]
+    public var archived: [ImportedArchive]
+    public var standards: [ImportedStandard]
+    public var at: String
+    public init(
+        memories: [ImportedMemory] = [], links: [ImportedLink] = [], aliases: [ImportedAlias] = [],
+        archived: [ImportedArchive] = [], standards: [ImportedStandard] = [], at: String
+    ) {
+        self.memories = memories
+        self.links = links
+        self.aliases = aliases
+        self.archived = archived
+        self.standards = standards
+        self.at = at
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.bodies(memories)
+        writer.bodies(links)
+        writer.bodies(aliases)
+        writer.bodies(archived)
+        writer.bodies(standards)
+        writer.text(at)
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        memories = try reader.bodies("memories", countMax: CommandLimits.batchMax, as: ImportedMemory.self)
+        links = try reader.bodies("links", countMax: CommandLimits.idsMax, as: ImportedLink.self)
+        aliases = try reader.bodies("aliases", countMax: CommandLimits.idsMax, as: ImportedAlias.self)
+        archived = try reader.bodies("archived", countMax: CommandLimits.batchMax, as: ImportedArchive.self)
+        standards = try reader.bodies("standards", countMax: CommandLimits.batchMax, as: ImportedStandard.self)
+        at = try reader.text("at")
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.importRows(self) }
+}
+
+extension ApplyContext {
+    /// Each memory by itself: one that cannot be taken in is reported and the rest goes on. From feature level 3 on
+    /// `mergeRows` takes its place.
+    func importRows(_ command: ImportCommand) throws(StoreError) -> Outcome {
+        var report = ImportReport()
+        for imported in command.memories { try take(imported.memory, &report) }
+        try takeWhatHangsOn(command, &report)
+        return .imported(
+            count: report.counts.created, links: report.links, errors: report.errors.lines, merged: report.mergedIDs)
+    }
+
+    /// What names memories, after all of them.
+    func takeWhatHangsOn(_ command: ImportCommand, _ report: inout ImportReport) throws(StoreError) {
+        for link in command.links { try take(link, at: command.at, &report) }
+        try takeNames(command, &report)
+    }
+
+    private func take(_ link: ImportedLink, at: String, _ report: inout ImportReport) throws(StoreError) {
+        var link = link
+        link.key.sourceID = report.surviving(link.key.sourceID)
+        link.key.targetID = report.surviving(link.key.targetID)
+        for id in [link.key.sourceID, link.key.targetID] where try memory(id: id) == nil {
+            report.errors.add("link \(link.key.sourceID) -> \(link.key.targetID): there is no memory \(id)")
+            return
+        }
+        // One that led to what it came from can only have been between two that are one now.
+        guard !link.key.sourceID.hasSameBytes(as: link.key.targetID) else { return }
+        if try linkIfAbsent(link, at: at) { report.links += 1 }
+    }
+
+    /// What is there already stays as it is, so that the same import twice is the same import.
+    private func takeNames(_ command: ImportCommand, _ report: inout ImportReport) throws(StoreError) {
+        for alias in command.aliases {
+            var alias = alias
+            alias.entityID = report.surviving(alias.entityID)
+            if try !add(alias), try !hasAlias(alias) {
+                report.errors.add("alias \(alias.alias) of \(alias.entityID): it has \(ApplyLimits.aliasesMax) already")
+            }
+        }
+        for row in command.archived where try !isArchived(row.memory.id) {
+            try insert(.archive, ArchivedMemory.values(row.memory, at: row.archivedAt, reason: row.reason))
+        }
+        for row in command.standards where try standard(of: row.namespace) == nil {
+            let standard = report.surviving(row.memoryID)
+            guard try memory(id: standard) != nil else {
+                report.errors.add("standard of \(row.namespace): there is no memory \(standard)")
+                continue
+            }
+            try bindStandard(row.namespace, to: standard, parent: row.parent, at: row.updatedAt)
+        }
+    }
+
+    private func hasAlias(_ alias: ImportedAlias) throws(StoreError) -> Bool {
+        try row(
+            "SELECT 1 FROM aliases WHERE entity_id = ?1 AND alias = ?2", [.text(alias.entityID), .text(alias.alias)]
+        ) { _ in true } ?? false
+    }
+
+    /// - Returns: false when it is known, or the entity has as many as it may have.
+    func add(_ alias: ImportedAlias) throws(StoreError) -> Bool {
+        guard try !hasAlias(alias) else { return false }
+        let count = try row("SELECT count(*) FROM aliases WHERE entity_id = ?1", [.text(alias.entityID)]) {
+            $0.int64(0)
+        }
+        guard count ?? 0 < Int64(ApplyLimits.aliasesMax) else { return false }
+        try insert(.aliases, [.text(alias.entityID), .text(alias.alias), .text(alias.createdAt)])
+        try record(.aliased, id: alias.entityID, other: alias.alias)
+        return true
+    }
+
+    private func take(_ memory: Memory, _ report: inout ImportReport) throws(StoreError) {
+        if let standing = try self.memory(namespace: memory.namespace, title: memory.title)?.memory {
+            _ = try store(StoreCommand(memory))
+            report.counts.created += 1
+            if !standing.id.hasSameBytes(as: memory.id) { report.merged[Array(memory.id.utf8)] = standing.id }
+            return
+        }
+        guard try self.memory(id: memory.id) == nil else {
+            return report.errors.add("\(memory.id): id already belongs to another memory")
+        }
+        var fresh = memory
+        fresh.version = index
+        try unbury(fresh.id)
+        try insert(fresh)
+        report.counts.created += 1
+    }
+}

@@ -1,0 +1,38 @@
+/// This command says until when a link was valid.
+public struct InvalidateCommand: CommandDefinition {
+    static let number: UInt8 = 20
+    static let featureLevel = FeatureLevel.tables
+
+    public var key: LinkKey
+    public var validUntil: String
+    public init(key: LinkKey, validUntil: String) {
+        self.key = key
+        self.validUntil = validUntil
+    }
+
+    func write(to writer: inout ByteWriter) {
+        key.write(to: &writer)
+        writer.text(validUntil)
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        key = try LinkKey(from: &reader)
+        validUntil = try reader.text("valid_until")
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.invalidate(self) }
+}
+
+extension ApplyContext {
+    func invalidate(_ command: InvalidateCommand) throws(StoreError) -> Outcome {
+        let key = command.key
+        guard let link = try validity(of: key) else { return .notFound }
+        try update(
+            .links,
+            [
+                .text(key.sourceID), .text(key.targetID), .text(key.relation), .text(link.createdAt),
+                .optional(link.validFrom), .text(command.validUntil), .optional(link.observedBy),
+            ])
+        try record(.invalidated, id: key.sourceID, other: key.targetID, detail: key.relation)
+        return .invalidated(previous: link.validUntil)
+    }
+}

@@ -1,0 +1,35 @@
+/// This command links two memories from `at` on; one that exists stays as it is.
+public struct LinkCommand: CommandDefinition {
+    static let number: UInt8 = 18
+    static let featureLevel = FeatureLevel.tables
+
+    public var key: LinkKey
+    public var at: String
+    public init(key: LinkKey, at: String) {
+        self.key = key
+        self.at = at
+    }
+
+    func write(to writer: inout ByteWriter) {
+        key.write(to: &writer)
+        writer.text(at)
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        key = try LinkKey(from: &reader)
+        at = try reader.text("at")
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.link(self) }
+}
+
+extension ApplyContext {
+    func link(_ command: LinkCommand) throws(StoreError) -> Outcome {
+        let key = command.key
+        for id in [key.sourceID, key.targetID] where try memory(id: id) == nil {
+            return .refused(.memoryMissing, detail: id)
+        }
+        return .linked(
+            created: try linkIfAbsent(
+                ImportedLink(key: key, createdAt: command.at, validFrom: command.at), at: command.at))
+    }
+}

@@ -1,0 +1,225 @@
+/// This command notes how far peers and subscribers have been told, and peers read, as the leader's sender found out.
+/// Fields left nil keep their value.
+public struct NotePeersCommand: CommandDefinition {
+    static let number: UInt8 = 49
+    static let featureLevel = FeatureLevel.changes
+
+    public struct Note: CommandBody {
+        /// Base address of the peer; a new one is taken in.
+        public var address: String
+        /// The peer has everything up to this change.
+        public var acked: Int64?
+        /// Telling it failed, twice, after this change was there.
+        public var failed: Int64?
+        /// Where copying the whole store to it stands; empty: it is done. Only the sender understands it.
+        public var copy: String?
+        /// Everything it had up to this `updated_at` has been read.
+        public var pulledThrough: String?
+        /// It was told something, and did not just lack nothing.
+        public var hasTaken: Bool
+        /// What it will not take.
+        public var parked: [ParkedItem]
+        /// What it had refused, and needs no more.
+        public var unparked: [Int64]
+        public init(
+            address: String, acked: Int64? = nil, failed: Int64? = nil, copy: String? = nil,
+            pulledThrough: String? = nil, hasTaken: Bool = false, parked: [ParkedItem] = [], unparked: [Int64] = []
+        ) {
+            self.address = address
+            self.acked = acked
+            self.failed = failed
+            self.copy = copy
+            self.pulledThrough = pulledThrough
+            self.hasTaken = hasTaken
+            self.parked = parked
+            self.unparked = unparked
+        }
+
+        func write(to writer: inout ByteWriter) {
+            writer.text(address)
+            writer.optional(acked) { $0.signed($1) }
+            writer.optional(failed) { $0.signed($1) }
+            writer.optionalText(copy)
+            writer.optionalText(pulledThrough)
+            writer.byte(hasTaken ? 1 : 0)
+            writer.bodies(parked)
+            writer.bodies(unparked.map { ChangeNumber(value: $0) })
+        }
+        init(from reader: inout ByteReader) throws(CodecError) {
+            address = try reader.text("address")
+            acked = try reader.optional("acked") { reader throws(CodecError) in try reader.signed("acked") }
+            failed = try reader.optional("failed") { reader throws(CodecError) in try reader.signed("failed") }
+            copy = try reader.optionalText("copy")
+            pulledThrough = try reader.optionalText("pulled through")
+            hasTaken = try reader.bool("taken")
+            parked = try reader.bodies("parked", countMax: CommandLimits.batchMax, as: ParkedItem.self)
+            unparked = try reader.bodies("unparked", countMax: CommandLimits.batchMax, as: ChangeNumber.self)
+                .map(\.value)
+        }
+    }
+    public var notes: [Note]
+    /// Addresses that are peers no more.
+    public var dropped: [String]
+    public var subscribers: [SubscriberNote]
+    public var at: String
+    public init(notes: [Note] = [], dropped: [String] = [], subscribers: [SubscriberNote] = [], at: String) {
+        self.notes = notes
+        self.dropped = dropped
+        self.subscribers = subscribers
+        self.at = at
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.bodies(notes)
+        writer.texts(dropped)
+        writer.bodies(subscribers)
+        writer.text(at)
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        notes = try reader.bodies("notes", countMax: CommandLimits.batchMax, as: Note.self)
+        dropped = try reader.ids("dropped")
+        subscribers = try reader.bodies("subscribers", countMax: CommandLimits.batchMax, as: SubscriberNote.self)
+        at = try reader.text("at")
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.notePeers(self) }
+}
+
+extension ApplyContext {
+    func notePeers(_ command: NotePeersCommand) throws(StoreError) -> Outcome {
+        for address in command.dropped { try drop(peer: address) }
+        var count = 0
+        for note in command.notes {
+            let known = try peer(note.address)
+            if known == nil {
+                // Whoever has not been told for longest is no peer any more, or starts anew.
+                if peerStanding.peers.count >= ChangeLimits.peersMax, let oldest = try longestSilentPeer() {
+                    try drop(peer: oldest)
+                }
+            }
+            var peer =
+                known
+                ?? Peer(
+                    address: note.address, acked: 0, failed: 0, copy: "", pulledThrough: nil, addedAt: command.at,
+                    ackedAt: nil, parkedCount: 0)
+            if let acked = note.acked {
+                // A leader that was replaced meanwhile may report late: what was acknowledged stays so.
+                peer.acked = max(peer.acked, acked)
+                if note.hasTaken { peer.ackedAt = command.at }
+            }
+            if let failed = note.failed { peer.failed = max(peer.failed, failed) }
+            if let copy = note.copy { peer.copy = copy }
+            if let pulled = note.pulledThrough { peer.pulledThrough = pulled }
+            for item in note.parked {
+                let isNew = try park(item, of: peer.address, at: command.at, countMax: ChangeLimits.parkedMax)
+                if isNew { peer.parkedCount += 1 }
+            }
+            for change in note.unparked where try isParked(change, of: peer.address) {
+                try remove(.parked, key: [.text(peer.address), .integer(change)])
+                peer.parkedCount = max(0, peer.parkedCount - 1)
+            }
+            if known == nil { try insert(.peers, peer.values) } else { try update(.peers, peer.values) }
+            peerStanding.peers[peer.address] = .init(acked: peer.acked, failed: peer.failed)
+            count += 1
+        }
+        for note in command.subscribers { count += try noteSubscriber(note, at: command.at) }
+        return .counted(count)
+    }
+
+    private func longestSilentPeer() throws(StoreError) -> String? {
+        try row("SELECT address FROM peers ORDER BY coalesce(acked_at, added_at), address LIMIT 1", []) { $0.text(0) }
+    }
+
+    private func drop(peer address: String) throws(StoreError) {
+        guard try peer(address) != nil else { return }
+        try forgetParked(of: address)
+        try remove(.peers, key: [.text(address)])
+        peerStanding.peers[address] = nil
+    }
+
+    private func peer(_ address: String) throws(StoreError) -> Peer? {
+        try row("SELECT \(Peer.columns) FROM peers WHERE address = ?1", [.text(address)]) { Peer($0) }
+    }
+}
+
+/// How far a subscriber has been told.
+public struct SubscriberNote: CommandBody {
+    /// Of the subscription.
+    public var id: String
+    /// It needs nothing up to this change any more; nil: as before.
+    public var told: Int64?
+    /// What it took since the last note.
+    public var deliveredCount: Int64
+    /// What it refused for good.
+    public var parked: [ParkedItem]
+    /// What it had refused, and took now.
+    public var taken: [Int64]
+    /// What it had refused, and is to be told once more.
+    public var again: [Int64]
+    public init(
+        id: String, told: Int64? = nil, deliveredCount: Int64 = 0, parked: [ParkedItem] = [], taken: [Int64] = [],
+        again: [Int64] = []
+    ) {
+        self.id = id
+        self.told = told
+        self.deliveredCount = deliveredCount
+        self.parked = parked
+        self.taken = taken
+        self.again = again
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.text(id)
+        writer.optional(told) { $0.signed($1) }
+        writer.signed(deliveredCount)
+        writer.bodies(parked)
+        writer.bodies(taken.map { ChangeNumber(value: $0) })
+        writer.bodies(again.map { ChangeNumber(value: $0) })
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        id = try reader.text("subscription")
+        told = try reader.optional("told") { reader throws(CodecError) in try reader.signed("told") }
+        deliveredCount = try reader.signed("delivered")
+        parked = try reader.bodies("parked", countMax: CommandLimits.batchMax, as: ParkedItem.self)
+        taken = try reader.bodies("taken", countMax: CommandLimits.batchMax, as: ChangeNumber.self).map(\.value)
+        again = try reader.bodies("again", countMax: CommandLimits.batchMax, as: ChangeNumber.self).map(\.value)
+    }
+}
+
+/// The number of a change, as an element of a list.
+private struct ChangeNumber: CommandBody {
+    var value: Int64
+    init(value: Int64) { self.value = value }
+    func write(to writer: inout ByteWriter) { writer.signed(value) }
+    init(from reader: inout ByteReader) throws(CodecError) { value = try reader.signed("change") }
+}
+
+/// A change that a peer or a subscriber refused for good.
+public struct ParkedItem: CommandBody {
+    /// Number of the change.
+    public var change: Int64
+    /// `ChangeKind`, by name.
+    public var kind: String
+    /// What it was about.
+    public var id: String
+    public var reason: String
+    public init(change: Int64, kind: String, id: String, reason: String) {
+        self.change = change
+        self.kind = kind
+        self.id = id
+        self.reason = reason
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.signed(change)
+        writer.text(kind)
+        writer.text(id)
+        writer.text(reason)
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        change = try reader.signed("change")
+        kind = try reader.text("kind")
+        id = try reader.text("id")
+        reason = try reader.text("reason")
+    }
+}

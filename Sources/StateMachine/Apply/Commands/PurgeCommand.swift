@@ -1,0 +1,47 @@
+/// This command deletes archived memories for good.
+public struct PurgeCommand: CommandDefinition {
+    static let number: UInt8 = 27
+    static let featureLevel = FeatureLevel.tables
+
+    /// Only what was archived before this; nil: everything.
+    public var archivedBefore: String?
+    /// Memories of one command at most; nil: all, at once.
+    public var countMax: Int?
+    public init(archivedBefore: String?, countMax: Int? = nil) {
+        self.archivedBefore = archivedBefore
+        self.countMax = countMax
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.optionalText(archivedBefore)
+        writer.varint(countMax.map { UInt64(max(1, $0)) } ?? 0)
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        archivedBefore = try reader.optionalText("archived_before")
+        let count = try reader.varint("count limit")
+        guard count <= UInt64(CommandLimits.collectMax) else {
+            throw reader.failure("count limit: \(count) exceeds the limit of \(CommandLimits.collectMax)")
+        }
+        countMax = count == 0 ? nil : Int(count)
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.purge(self) }
+}
+
+extension ApplyContext {
+    func purge(_ command: PurgeCommand) throws(StoreError) -> Outcome {
+        if let before = command.archivedBefore, !isBelievable(cutOff: before) { return .counted(0) }
+        var values: [Value] = [.integer(Int64(command.countMax ?? -1))]
+        var filter = ""
+        if let before = command.archivedBefore {
+            filter = "WHERE archived_at < ?2"
+            values.append(.text(before))
+        }
+        let ids = try rows("SELECT id FROM archive \(filter) ORDER BY id LIMIT ?1", values) { $0.text(0) }
+        for id in ids {
+            try remove(.archive, key: [.text(id)])
+            try record(.purged, id: id)
+        }
+        return .counted(ids.count)
+    }
+}

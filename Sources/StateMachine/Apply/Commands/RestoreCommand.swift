@@ -1,0 +1,42 @@
+/// This command brings one archived memory back, permanent.
+public struct RestoreCommand: CommandDefinition {
+    static let number: UInt8 = 26
+    static let featureLevel = FeatureLevel.tables
+
+    public var id: String
+    public var at: String
+    public init(id: String, at: String) {
+        self.id = id
+        self.at = at
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.text(id)
+        writer.text(at)
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        id = try reader.text("id")
+        at = try reader.text("at")
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.restore(self) }
+}
+
+extension ApplyContext {
+    /// Back as a permanent memory; its links and its place as a standard are gone.
+    func restore(_ command: RestoreCommand) throws(StoreError) -> Outcome {
+        guard var memory = try archivedRow(command.id)?.memory else { return .notFound }
+        if try self.memory(id: memory.id) != nil { return .refused(.stillThere, detail: memory.id) }
+        if let owner = try self.memory(namespace: memory.namespace, title: memory.title)?.memory {
+            return .titleTaken(title: memory.title, namespace: memory.namespace, ownerID: owner.id)
+        }
+        memory.tier = .long
+        memory.expiresAt = nil
+        memory.updatedAt = later(command.at, than: memory.updatedAt)
+        memory.version = index
+        try unbury(memory.id)
+        try insert(memory, as: .restored)
+        try remove(.archive, key: [.text(memory.id)])
+        return .promoted(id: memory.id)
+    }
+}

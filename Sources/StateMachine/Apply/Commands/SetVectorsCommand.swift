@@ -1,0 +1,56 @@
+/// This command gives rows that have no vector of this model, or one of another text, the one they need.
+public struct SetVectorsCommand: CommandDefinition {
+    static let number: UInt8 = 35
+    static let featureLevel = FeatureLevel.tables
+
+    public struct Item: Hashable, Sendable {
+        /// Of the memory.
+        public var id: String
+        public var entry: TextVectors.Entry
+        public init(id: String, entry: TextVectors.Entry) {
+            self.id = id
+            self.entry = entry
+        }
+    }
+    public var model: String
+    public var items: [Item]
+    public init(model: String, items: [Item]) {
+        self.model = model
+        self.items = items
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.text(model)
+        writer.varint(UInt64(items.count))
+        for item in items {
+            writer.text(item.id)
+            item.entry.write(to: &writer)
+        }
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        model = try reader.text("model", max: CommandLimits.modelBytesMax)
+        let count = try reader.length("items", max: CommandLimits.vectorsMax)
+        items = []
+        for _ in 0..<count {
+            let id = try reader.text("id")
+            items.append(Item(id: id, entry: try TextVectors.Entry(from: &reader)))
+        }
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.setVectors(self) }
+}
+
+extension ApplyContext {
+    func setVectors(_ command: SetVectorsCommand) throws(StoreError) -> Outcome {
+        var count = 0
+        for item in command.items {
+            // Deleted since, or holds another text by now: somebody will have seen that too.
+            guard let row = try memory(id: item.id),
+                TextDigest(title: row.memory.title, content: row.memory.content) == item.entry.text
+            else { continue }
+            try setVector(row.row, StoredVector(model: command.model, bytes: item.entry.vector))
+            count += 1
+        }
+        return .counted(count)
+    }
+}

@@ -1,0 +1,143 @@
+import JSON
+
+/// This command binds a namespace to the memory that is its standard.
+public struct StandardCommand: CommandDefinition {
+    static let number: UInt8 = 22
+    static let featureLevel = FeatureLevel.tables
+
+    public var namespace: String
+    /// The memory; nil: the namespace's first tagged one, or a new placeholder.
+    public var memoryID: String?
+    /// Fresh id for a placeholder.
+    public var placeholderID: String
+    /// nil: found by the namespace's name.
+    public var parent: String?
+    /// Canonical JSON text of a policy that was validated; nil leaves the memory's policy as it is.
+    public var policy: String?
+    public var at: String
+    public init(
+        namespace: String, memoryID: String?, placeholderID: String, parent: String?, policy: String?, at: String
+    ) {
+        self.namespace = namespace
+        self.memoryID = memoryID
+        self.placeholderID = placeholderID
+        self.parent = parent
+        self.policy = policy
+        self.at = at
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.text(namespace)
+        writer.optionalText(memoryID)
+        writer.text(placeholderID)
+        writer.optionalText(parent)
+        writer.optionalText(policy)
+        writer.text(at)
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        namespace = try reader.text("namespace")
+        memoryID = try reader.optionalText("standard_id")
+        placeholderID = try reader.text("placeholder id")
+        parent = try reader.optionalText("parent")
+        policy = try reader.optionalText("governance")
+        at = try reader.text("at")
+    }
+
+    mutating func spellNamespaces(in context: ApplyContext) throws(StoreError) {
+        namespace = try context.spelled(namespace)
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.setStandard(self) }
+}
+
+extension ApplyContext {
+    func setStandard(_ command: StandardCommand) throws(StoreError) -> Outcome {
+        if let parent = command.parent, parent.hasSameBytes(as: command.namespace) {
+            return .refused(.ownParent, detail: "")
+        }
+        // Every reason to refuse comes before the first change.
+        let memory: Memory
+        if let id = command.memoryID {
+            guard let found = try self.memory(id: id)?.memory else { return .refused(.memoryMissing, detail: id) }
+            memory = found
+        } else if let tagged = try taggedStandard(command) {
+            memory = tagged
+        } else {
+            let placeholder = placeholder(command)
+            let standing = try self.memory(namespace: placeholder.namespace, title: placeholder.title)?.memory
+            let metadata = standing.map {
+                MetadataFields.keepingAgent(of: $0.metadata, in: placeholder.metadata)
+            }
+            if let refusal = try policyRefusal(command, over: metadata ?? placeholder.metadata) { return refusal }
+            guard case .stored(let id, _, _) = try store(placeholder), let made = try self.memory(id: id)?.memory
+            else { return .idTaken(id: command.placeholderID) }
+            memory = made
+        }
+        if let refusal = try policyRefusal(command, over: memory.metadata) { return refusal }
+        try setPolicy(command, on: memory.id)
+        var parent = command.parent
+        if parent == nil { parent = try detectedParent(of: command.namespace) }
+        if meta.keepsPromises, !StoreMutant.policyAges, let row = try self.memory(id: memory.id) {
+            try makePermanent(row, at: command.at)
+        }
+        try bindStandard(command.namespace, to: memory.id, parent: parent, at: command.at)
+        return .standardSet(id: memory.id, parent: parent)
+    }
+
+    /// - Returns: nil when the policy fits beside what else is in the metadata.
+    private func policyRefusal(_ command: StandardCommand, over metadata: String) throws(StoreError) -> Outcome? {
+        guard let merged = try mergedMetadata(metadata, with: command.policy),
+            merged.utf8.count > ApplyLimits.metadataBytesMax
+        else { return nil }
+        return .refused(.metadataTooLarge, detail: "\(merged.utf8.count)")
+    }
+
+    private func setPolicy(_ command: StandardCommand, on id: String) throws(StoreError) {
+        guard let existing = try memory(id: id),
+            let merged = try mergedMetadata(existing.memory.metadata, with: command.policy)
+        else { return }
+        var memory = existing.memory
+        memory.metadata = merged
+        memory.updatedAt = later(command.at, than: memory.updatedAt)
+        memory.version = index
+        try write(memory, over: existing)
+    }
+
+    /// The namespace's first live memory with the tag, in the order of lists. Looked for in the full-text index: most
+    /// namespaces have none, and their rows are not to be walked.
+    private func taggedStandard(_ command: StandardCommand) throws(StoreError) -> Memory? {
+        // The index has to hold what this batch wrote before: which rows match must not depend on its bounds.
+        try writeText()
+        return try row(
+            """
+            SELECT \(MemoryRow.columns) FROM memories
+            WHERE row IN (SELECT rowid FROM memories_fts WHERE memories_fts MATCH ?4)
+            AND namespace = ?1 AND (expires_at IS NULL OR expires_at > ?2)
+            AND EXISTS (SELECT 1 FROM json_each(memories.tags) WHERE json_each.value = ?3)
+            ORDER BY priority DESC, updated_at DESC, id LIMIT 1
+            """, [.text(command.namespace), .text(command.at), .text(StandardRow.tag), .text(StandardRow.tagWords)]
+        ) { MemoryRow($0).memory }
+    }
+
+    private func placeholder(_ command: StandardCommand) -> StoreCommand {
+        StoreCommand(
+            id: command.placeholderID, tier: .long, namespace: command.namespace,
+            title: StandardRow.title(command.namespace), content: "namespace standard for \(command.namespace)",
+            tags: [StandardRow.tag], priority: 5, confidence: 1, source: "api", at: command.at, expiresAt: nil,
+            metadata: JSONObject([("agent_id", .string(StandardRow.owner))]).text)
+    }
+
+    /// - Returns: nil without a policy.
+    private func mergedMetadata(_ text: String, with policyText: String?) throws(StoreError) -> String? {
+        guard let policyText else { return nil }
+        let policy: JSONValue
+        do {
+            policy = try JSONValue.parse(policyText)
+        } catch {
+            throw StoreError(doing: "apply index \(index)", message: "its policy is no JSON: \(error)")
+        }
+        var merged = MetadataFields.object(text) ?? JSONObject()
+        merged["governance"] = policy
+        return merged.text
+    }
+}

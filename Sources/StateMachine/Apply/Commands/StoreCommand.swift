@@ -1,0 +1,153 @@
+/// This command stores a memory, or merges it into the one with the same title and namespace.
+public struct StoreCommand: CommandDefinition {
+    static let number: UInt8 = 1
+    static let featureLevel = FeatureLevel.founding
+
+    /// Fresh id, used only when no row has this title and namespace.
+    public var id: String
+    public var tier: Tier
+    public var namespace: String
+    public var title: String
+    public var content: String
+    public var tags: [String]
+    public var priority: Int
+    public var confidence: Double
+    public var source: String
+    /// created_at of a new row and updated_at.
+    public var at: String
+    public var expiresAt: String?
+    /// Canonical JSON text.
+    public var metadata: String
+    public init(
+        id: String, tier: Tier, namespace: String, title: String, content: String, tags: [String], priority: Int,
+        confidence: Double, source: String, at: String, expiresAt: String?, metadata: String
+    ) {
+        self.id = id
+        self.tier = tier
+        self.namespace = namespace
+        self.title = title
+        self.content = content
+        self.tags = tags
+        self.priority = priority
+        self.confidence = confidence
+        self.source = source
+        self.at = at
+        self.expiresAt = expiresAt
+        self.metadata = metadata
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.text(id)
+        writer.byte(tier.rawValue)
+        writer.text(namespace)
+        writer.text(title)
+        writer.text(content)
+        writer.texts(tags)
+        writer.signed(Int64(priority))
+        writer.double(confidence)
+        writer.text(source)
+        writer.text(at)
+        writer.optional(expiresAt) { $0.text($1) }
+        writer.text(metadata)
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        id = try reader.text("id")
+        tier = try reader.tier("tier")
+        namespace = try reader.text("namespace")
+        title = try reader.text("title")
+        content = try reader.text("content")
+        tags = try reader.tags()
+        priority = try reader.integer("priority")
+        confidence = try reader.finite("confidence")
+        source = try reader.text("source")
+        at = try reader.text("at")
+        expiresAt = try reader.optionalText("expires_at")
+        metadata = try reader.text("metadata")
+    }
+
+    mutating func spellNamespaces(in context: ApplyContext) throws(StoreError) {
+        namespace = try context.spelled(namespace)
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.storeUngoverned(self) }
+}
+
+extension ApplyContext {
+    /// A store that does not say who asks, as nodes of an earlier build propose it. Its author counts as the caller, so
+    /// that a policy holds for it too; what has to be queued is denied, as it has no id to wait under.
+    func storeUngoverned(_ command: StoreCommand) throws(StoreError) -> Outcome {
+        guard standardsCount > 0 else { return try store(command) }
+        let author = MetadataFields(metadata: command.metadata).agentID ?? caller ?? ""
+        switch try verdict(.store, in: command.namespace, caller: author, target: nil) {
+        case .allow: return try store(command)
+        case .deny(let reason): return .denied(reason: reason)
+        case .queue:
+            return .denied(
+                reason: meta.keepsPromises
+                    ? "governance: what needs approval has to be stored by itself"
+                    : "governance: approval needs a newer build on the node that was asked")
+        }
+    }
+
+    /// Upsert on (title, namespace).
+    func store(_ command: StoreCommand) throws(StoreError) -> Outcome {
+        if let existing = try memory(alike: command.namespace, command.title) {
+            let merged = merge(command, into: existing.memory)
+            try write(merged, over: existing)
+            return .stored(id: merged.id, version: merged.version, created: false)
+        }
+        guard try row(id: command.id) == nil else { return .idTaken(id: command.id) }
+        let memory = command.memory(version: index)
+        try insert(memory)
+        return .stored(id: memory.id, version: memory.version, created: true)
+    }
+
+    func merge(_ command: StoreCommand, into existing: Memory) -> Memory {
+        var merged = existing
+        merged.content = command.content
+        merged.tags = command.tags
+        merged.source = command.source
+        merged.priority = max(existing.priority, command.priority)
+        merged.confidence = max(existing.confidence, command.confidence)
+        merged.tier = Tier.merged(existing: existing.tier, incoming: command.tier)
+        let eitherLong = existing.tier == .long || command.tier == .long
+        merged.expiresAt = eitherLong ? nil : command.expiresAt ?? existing.expiresAt
+        if meta.keepsPromises, !StoreMutant.importInheritsEnd, command.expiresAt == nil, let over = existing.expiresAt,
+            !Timestamp.isLater(over, than: command.at)
+        {
+            // What was over already has no end to pass on: nobody would ever see what is stored now.
+            merged.expiresAt = nil
+        }
+        merged.metadata = MetadataFields.keepingAgent(of: existing.metadata, in: command.metadata)
+        if meta.keepsPromises, !StoreMutant.storingDropsPolicy {
+            merged.metadata = MetadataFields.keepingPolicy(of: existing.metadata, in: merged.metadata)
+        }
+        merged.version = index
+        // The same row again, as from a second import, is no change that others have to hear of.
+        let isSame =
+            merged.content.hasSameBytes(as: existing.content) && merged.source.hasSameBytes(as: existing.source)
+            && merged.metadata.hasSameBytes(as: existing.metadata)
+            && TagsText.encode(merged.tags).hasSameBytes(as: TagsText.encode(existing.tags))
+        merged.updatedAt =
+            isSame && command.at.hasSameBytes(as: existing.updatedAt)
+            ? command.at : later(command.at, than: existing.updatedAt)
+        return merged
+    }
+
+    private func row(id: String) throws(StoreError) -> Int64? {
+        let statement = statements.rowByID
+        defer { statement.reset() }
+        try statement.bind(1, id)
+        return try statement.step() ? statement.int64(0) : nil
+    }
+}
+
+extension StoreCommand {
+    /// The row this makes when there is none yet.
+    func memory(version: UInt64) -> Memory {
+        Memory(
+            id: id, tier: tier, namespace: namespace, title: title, content: content, tags: tags, priority: priority,
+            confidence: confidence, source: source, accessCount: 0, createdAt: at, updatedAt: at, lastAccessedAt: nil,
+            expiresAt: expiresAt, metadata: metadata, version: version)
+    }
+}

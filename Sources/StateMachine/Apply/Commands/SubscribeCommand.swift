@@ -1,0 +1,80 @@
+/// This command adds a webhook subscription.
+public struct SubscribeCommand: CommandDefinition {
+    static let number: UInt8 = 32
+    static let featureLevel = FeatureLevel.tables
+
+    public var id: String
+    public var url: String
+    /// `*`, or names separated by commas.
+    public var events: String
+    /// SHA-256 of the secret; empty: none.
+    public var secretHash: [UInt8]
+    public var namespaceFilter: String?
+    public var agentFilter: String?
+    public var caller: String
+    /// Fresh id for the registration of a caller who is not registered yet.
+    public var agentRowID: String
+    public var at: String
+    public init(
+        id: String, url: String, events: String, secretHash: [UInt8], namespaceFilter: String?, agentFilter: String?,
+        caller: String, agentRowID: String, at: String
+    ) {
+        self.id = id
+        self.url = url
+        self.events = events
+        self.secretHash = secretHash
+        self.namespaceFilter = namespaceFilter
+        self.agentFilter = agentFilter
+        self.caller = caller
+        self.agentRowID = agentRowID
+        self.at = at
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.text(id)
+        writer.text(url)
+        writer.text(events)
+        writer.blob(secretHash)
+        writer.optionalText(namespaceFilter)
+        writer.optionalText(agentFilter)
+        writer.text(caller)
+        writer.text(agentRowID)
+        writer.text(at)
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        id = try reader.text("id")
+        url = try reader.text("url")
+        events = try reader.text("events")
+        secretHash = try reader.blob("secret hash", max: CommandLimits.requestDigestBytes)
+        namespaceFilter = try reader.optionalText("namespace_filter")
+        agentFilter = try reader.optionalText("agent_filter")
+        caller = try reader.text("caller")
+        agentRowID = try reader.text("agent row id")
+        at = try reader.text("at")
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.subscribe(self) }
+}
+
+extension ApplyContext {
+    /// The caller's registration and the subscription in one command.
+    func subscribe(_ command: SubscribeCommand) throws(StoreError) -> Outcome {
+        if try subscription(id: command.id) != nil { return .idTaken(id: command.id) }
+        guard subscriptionsCount < ApplyLimits.subscriptionsMax else {
+            return .refused(.tooManySubscriptions, detail: "\(ApplyLimits.subscriptionsMax)")
+        }
+        if try !isRegistered(command.caller) {
+            let outcome = try registerAgent(
+                AgentCommand(
+                    agentID: command.caller, agentType: AgentRow.typeOfSubscribers, capabilities: [],
+                    id: command.agentRowID, at: command.at))
+            guard case .stored = outcome else { return outcome }
+        }
+        try insert(.subscriptions, Subscription(command, number: Int64(bitPattern: index)).values)
+        subscriptionsCount += 1
+        // What happened before is not told; what this very entry did neither.
+        let now = Change.number(index: index + 1) - 1
+        if changeCounters != nil { try insert(.cursors, [.text(command.id), .integer(now)]) }
+        return .promoted(id: command.id)
+    }
+}

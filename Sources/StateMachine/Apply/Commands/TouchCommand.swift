@@ -1,0 +1,151 @@
+/// This command does the bookkeeping of recall: access counts, expiry, promotion and priority. It never writes the
+/// full-text index.
+public struct TouchCommand: CommandDefinition {
+    static let number: UInt8 = 5
+    static let featureLevel = FeatureLevel.founding
+
+    /// In rank order; an id may occur more than once (recalled more than once).
+    public var ids: [String]
+    public var at: String
+    /// Nanoseconds since 1970 of `at`, from which the new expiries are computed.
+    public var atNanoseconds: Int64
+    public var shortStepSeconds: Int64
+    public var midStepSeconds: Int64
+    public init(ids: [String], at: String, atNanoseconds: Int64, shortStepSeconds: Int64, midStepSeconds: Int64) {
+        self.ids = ids
+        self.at = at
+        self.atNanoseconds = atNanoseconds
+        self.shortStepSeconds = shortStepSeconds
+        self.midStepSeconds = midStepSeconds
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.texts(ids)
+        writer.text(at)
+        writer.signed(atNanoseconds)
+        writer.signed(shortStepSeconds)
+        writer.signed(midStepSeconds)
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        ids = try reader.texts("ids", countMax: CommandLimits.touchMax, bytesMax: CommandLimits.textBytesMax)
+        at = try reader.text("at")
+        atNanoseconds = try reader.signed("at in nanoseconds")
+        shortStepSeconds = try reader.signed("short step")
+        midStepSeconds = try reader.signed("mid step")
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.touch(self) }
+}
+
+extension ApplyContext {
+    /// Ids without a row are skipped: they were deleted after the recall.
+    func touch(_ command: TouchCommand) throws(StoreError) -> Outcome {
+        let shortExpiry = Timestamp.text(
+            nanoseconds: Timestamp.adding(seconds: max(0, command.shortStepSeconds), to: command.atNanoseconds))
+        let midExpiry = Timestamp.text(
+            nanoseconds: Timestamp.adding(seconds: max(0, command.midStepSeconds), to: command.atNanoseconds))
+        var count = 0
+        for id in command.ids {
+            guard let before = try touchable(id: id) else { continue }
+            var (after, promotedOrRaised) = TouchRule.touched(
+                before.columns, at: command.at, shortExpiry: shortExpiry, midExpiry: midExpiry, index: index,
+                keepsPromises: meta.keepsPromises)
+            if after.tier != before.columns.tier { try recordPromotion(id, &after, over: before.columns) }
+            try write(after, row: before.row, whole: promotedOrRaised)
+            try digest.memoryTouched(row: before.row, after)
+            changes.append(
+                .touched(row: before.row, tier: after.tier, expiresAt: after.expiresAt, version: after.version))
+            count += 1
+        }
+        return .touched(count: count)
+    }
+
+    /// Of the bookkeeping only this is a change that others are told.
+    private func recordPromotion(
+        _ id: String, _ after: inout TouchedColumns, over before: TouchedColumns
+    ) throws(StoreError) {
+        guard changeCounters != nil else { return }
+        after.updatedAt = later(after.updatedAt, than: before.updatedAt)
+        let memory = try memory(id: id)?.memory
+        try record(.stored, id: id, other: memory?.namespace, before: memory)
+    }
+
+    private func touchable(id: String) throws(StoreError) -> (row: Int64, columns: TouchedColumns)? {
+        let statement = statements.touchedByID
+        defer { statement.reset() }
+        try statement.bind(1, id)
+        guard try statement.step() else { return nil }
+        let columns = TouchedColumns(
+            tier: Tier(rawValue: UInt8(truncatingIfNeeded: statement.int64(1))) ?? .mid,
+            priority: statement.int64(2), accessCount: statement.int64(3),
+            version: UInt64(bitPattern: statement.int64(4)), updatedAt: statement.text(5), lastAccessedAt: "",
+            expiresAt: statement.optionalText(6))
+        return (statement.int64(0), columns)
+    }
+
+    private func write(_ columns: TouchedColumns, row: Int64, whole: Bool) throws(StoreError) {
+        let statement = whole ? statements.updatePromoted : statements.updateTouched
+        try statement.bind(1, row)
+        try statement.bind(2, columns.accessCount)
+        try statement.bind(3, columns.lastAccessedAt)
+        try statement.bind(4, columns.expiresAt)
+        if whole {
+            try statement.bind(5, Int64(columns.tier.rawValue))
+            try statement.bind(6, columns.priority)
+            try statement.bind(7, columns.updatedAt)
+            try statement.bind(8, Int64(bitPattern: columns.version))
+        }
+        try statement.run()
+    }
+}
+
+/// The columns that a touch may change.
+struct TouchedColumns: Hashable {
+    var tier: Tier
+    var priority: Int64
+    var accessCount: Int64
+    var version: UInt64
+    var updatedAt: String
+    var lastAccessedAt: String
+    var expiresAt: String?
+}
+
+/// The rule, free of the database.
+enum TouchRule {
+    static let accessCountMax: Int64 = 1_000_000
+    static let promotionAccessCount: Int64 = 5
+    static let priorityBumpEvery: Int64 = 10
+    static let priorityMax: Int64 = 10
+
+    /// - Parameters:
+    ///   - row: before; its `lastAccessedAt` is not looked at.
+    ///   - shortExpiry: `at` plus the short step. It is assigned, also when that is earlier than the present expiry.
+    ///   - midExpiry: `at` plus the mid step.
+    ///   - keepsPromises: being recalled never shortens a life, nor is a promotion a change that writers care about.
+    /// - Returns: the row after, and whether more than count, access time and expiry changed.
+    static func touched(
+        _ row: TouchedColumns, at: String, shortExpiry: String, midExpiry: String, index: UInt64,
+        keepsPromises: Bool = false
+    ) -> (row: TouchedColumns, promotedOrRaised: Bool) {
+        var after = row
+        var changed = false
+        after.accessCount = min(row.accessCount + 1, accessCountMax)
+        after.lastAccessedAt = at
+        if let expiry = row.expiresAt {
+            let next = row.tier == .short ? shortExpiry : row.tier == .mid ? midExpiry : expiry
+            after.expiresAt = keepsPromises && !StoreMutant.recallShortens ? Timestamp.latest(next, expiry) : next
+        }
+        if after.tier == .mid && after.accessCount >= promotionAccessCount {
+            after.tier = .long
+            after.expiresAt = nil
+            after.updatedAt = at
+            if !keepsPromises || StoreMutant.recallChangesVersion { after.version = index }
+            changed = true
+        }
+        if after.accessCount % priorityBumpEvery == 0 && after.priority < priorityMax {
+            after.priority += 1
+            changed = true
+        }
+        return (after, changed)
+    }
+}

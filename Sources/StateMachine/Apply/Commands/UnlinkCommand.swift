@@ -1,0 +1,37 @@
+/// This command removes every link from one memory to another, whatever its relation.
+public struct UnlinkCommand: CommandDefinition {
+    static let number: UInt8 = 19
+    static let featureLevel = FeatureLevel.tables
+
+    public var sourceID: String
+    public var targetID: String
+    public init(sourceID: String, targetID: String) {
+        self.sourceID = sourceID
+        self.targetID = targetID
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.text(sourceID)
+        writer.text(targetID)
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        sourceID = try reader.text("source_id")
+        targetID = try reader.text("target_id")
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.unlink(self) }
+}
+
+extension ApplyContext {
+    func unlink(_ command: UnlinkCommand) throws(StoreError) -> Outcome {
+        let relations = try rows(
+            "SELECT relation FROM links WHERE source_id = ?1 AND target_id = ?2 ORDER BY relation",
+            [.text(command.sourceID), .text(command.targetID)]
+        ) { $0.text(0) }
+        for relation in relations {
+            try remove(.links, key: [.text(command.sourceID), .text(command.targetID), .text(relation)])
+            try record(.unlinked, id: command.sourceID, other: command.targetID, detail: relation)
+        }
+        return .counted(relations.count)
+    }
+}

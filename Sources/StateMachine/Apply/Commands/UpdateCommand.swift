@@ -1,0 +1,148 @@
+/// This command changes fields of one memory. Fields left nil keep their value. The id is exact, because the proposer
+/// resolves prefixes.
+public struct UpdateCommand: CommandDefinition {
+    static let number: UInt8 = 3
+    static let featureLevel = FeatureLevel.founding
+
+    public var id: String
+    public var title: String?
+    public var content: String?
+    public var tier: Tier?
+    public var namespace: String?
+    public var tags: [String]?
+    public var priority: Int?
+    public var confidence: Double?
+    public var expiresAt: String?
+    public var metadata: String?
+    /// updated_at.
+    public var at: String
+    /// Refuse unless the row has exactly this version.
+    public var expectedVersion: UInt64?
+    public init(
+        id: String, title: String? = nil, content: String? = nil, tier: Tier? = nil, namespace: String? = nil,
+        tags: [String]? = nil, priority: Int? = nil, confidence: Double? = nil, expiresAt: String? = nil,
+        metadata: String? = nil, at: String, expectedVersion: UInt64? = nil
+    ) {
+        self.id = id
+        self.title = title
+        self.content = content
+        self.tier = tier
+        self.namespace = namespace
+        self.tags = tags
+        self.priority = priority
+        self.confidence = confidence
+        self.expiresAt = expiresAt
+        self.metadata = metadata
+        self.at = at
+        self.expectedVersion = expectedVersion
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.text(id)
+        writer.optional(title) { $0.text($1) }
+        writer.optional(content) { $0.text($1) }
+        writer.optional(tier) { $0.byte($1.rawValue) }
+        writer.optional(namespace) { $0.text($1) }
+        writer.optional(tags) { $0.texts($1) }
+        writer.optional(priority) { $0.signed(Int64($1)) }
+        writer.optional(confidence) { $0.double($1) }
+        writer.optional(expiresAt) { $0.text($1) }
+        writer.optional(metadata) { $0.text($1) }
+        writer.text(at)
+        writer.optional(expectedVersion) { $0.varint($1) }
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        id = try reader.text("id")
+        title = try reader.optionalText("title")
+        content = try reader.optionalText("content")
+        tier = try reader.optional("tier") { reader throws(CodecError) in try reader.tier("tier") }
+        namespace = try reader.optionalText("namespace")
+        tags = try reader.optional("tags") { reader throws(CodecError) in try reader.tags() }
+        priority = try reader.optional("priority") { reader throws(CodecError) in
+            try reader.integer("priority")
+        }
+        confidence = try reader.optional("confidence") { reader throws(CodecError) in
+            try reader.finite("confidence")
+        }
+        expiresAt = try reader.optionalText("expires_at")
+        metadata = try reader.optionalText("metadata")
+        at = try reader.text("at")
+        expectedVersion = try reader.expectedVersion()
+    }
+
+    mutating func spellNamespaces(in context: ApplyContext) throws(StoreError) {
+        if let typed = namespace { namespace = try context.spelled(typed) }
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.update(self) }
+}
+
+extension ApplyContext {
+    func update(_ command: UpdateCommand) throws(StoreError) -> Outcome {
+        guard let existing = try memory(id: command.id) else { return .notFound }
+        if let expected = command.expectedVersion, expected != existing.memory.version {
+            return .versionConflict(current: existing.memory)
+        }
+        var updated = existing.memory
+        updated.title = command.title ?? updated.title
+        updated.namespace = command.namespace ?? updated.namespace
+        if let owner = try owner(namespace: updated.namespace, title: updated.title), owner.row != existing.row {
+            return .titleTaken(title: updated.title, namespace: updated.namespace, ownerID: owner.id)
+        }
+        // Two that looked alike before may go on side by side.
+        if command.title != nil || command.namespace != nil,
+            let other = try memory(alike: updated.namespace, updated.title), other.row != existing.row
+        {
+            return .titleTaken(title: updated.title, namespace: updated.namespace, ownerID: other.memory.id)
+        }
+        if let refusal = try refusal(ofMoving: existing.memory, to: updated.namespace) { return refusal }
+        updated.content = command.content ?? updated.content
+        updated.tags = command.tags ?? updated.tags
+        updated.priority = command.priority ?? updated.priority
+        updated.confidence = command.confidence ?? updated.confidence
+        if let tier = command.tier { updated.tier = Tier.raised(from: updated.tier, to: tier) }
+        if let expiry = command.expiresAt {
+            updated.expiresAt = expiry.isEmpty || expiry.hasSameBytes(as: "null") ? nil : expiry
+        }
+        if let metadata = command.metadata {
+            let merged = MetadataFields.keepingAgent(of: updated.metadata, in: metadata)
+            updated.metadata =
+                meta.keepsPromises ? MetadataFields.keepingPolicy(of: updated.metadata, in: merged) : merged
+        }
+        updated.updatedAt = later(command.at, than: existing.memory.updatedAt)
+        updated.version = index
+        try write(updated, over: existing)
+        return .updated(updated)
+    }
+
+    /// Where a memory is moved to, it is stored. Nobody waits for an update, so what would need approval there is refused.
+    private func refusal(ofMoving memory: Memory, to namespace: String) throws(StoreError) -> Outcome? {
+        guard meta.keepsPromises, standardsCount > 0, !StoreMutant.passesByPolicies,
+            !namespace.hasSameBytes(as: memory.namespace)
+        else { return nil }
+        let author = caller ?? MetadataFields(metadata: memory.metadata).agentID ?? ""
+        switch try verdict(.store, in: namespace, caller: author, target: nil) {
+        case .allow: return nil
+        case .deny(let reason): return .denied(reason: reason)
+        case .queue: return .denied(reason: "governance: what needs approval has to be stored there, not moved")
+        }
+    }
+
+    private func owner(namespace: String, title: String) throws(StoreError) -> (row: Int64, id: String)? {
+        let statement = statements.ownerByTitle
+        defer { statement.reset() }
+        try statement.bind(1, namespace)
+        try statement.bind(2, title)
+        return try statement.step() ? (statement.int64(0), statement.text(1)) : nil
+    }
+}
+
+extension Tier {
+    /// Tier after an update: long never falls, mid does not fall to short; a refused fall is silent.
+    static func raised(from current: Tier, to asked: Tier) -> Tier {
+        switch (current, asked) {
+        case (.long, _), (.mid, .short): current
+        case (.mid, .mid), (.mid, .long), (.short, _): asked
+        }
+    }
+}

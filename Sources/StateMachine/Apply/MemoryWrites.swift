@@ -1,0 +1,119 @@
+/// Every command finds, writes and removes rows of `memories` through these functions, which keep digest, indexes and
+/// the stream of changes in step.
+
+extension ApplyContext {
+    /// The row, and what stands on it: its links, and its place as a standard.
+    /// - Parameters:
+    ///   - kind: what it is called in the stream of changes.
+    ///   - isArchived: the archive has what the row was.
+    func remove(
+        _ existing: MemoryRow, as kind: ChangeKind = .deleted, isArchived: Bool = false
+    ) throws(StoreError) {
+        try removeText(existing)
+        try statements.deleteMemory.bind(1, existing.row)
+        try statements.deleteMemory.run()
+        try digest.memoryRemoved(row: existing.row, id: existing.memory.id)
+        try forgetVector(row: existing.row)
+        try removeNameKey(row: existing.row)
+        guard hasTables else { return }
+        try removeLinks(of: existing.memory.id)
+        try removeStandards(of: existing.memory.id)
+        let memory = existing.memory
+        try record(kind, id: memory.id, other: memory.namespace, before: isArchived ? nil : memory)
+        try recordOtherIDs(kind, of: memory.id)
+    }
+
+    // MARK: rows
+
+    func memory(namespace: String, title: String) throws(StoreError) -> MemoryRow? {
+        let statement = statements.memoryByTitle
+        defer { statement.reset() }
+        try statement.bind(1, namespace)
+        try statement.bind(2, title)
+        return try statement.step() ? MemoryRow(statement) : nil
+    }
+
+    func memory(id: String) throws(StoreError) -> MemoryRow? {
+        let statement = statements.memoryByID
+        defer { statement.reset() }
+        try statement.bind(1, id)
+        return try statement.step() ? MemoryRow(statement) : nil
+    }
+
+    func insert(_ memory: Memory, as kind: ChangeKind = .stored) throws(StoreError) {
+        let row = meta.nextRow
+        meta.nextRow += 1
+        let tagsText = TagsText.encode(memory.tags)
+        let statement = statements.insertMemory
+        try bindChangeable(memory, row: row, tagsText: tagsText, to: statement)
+        try statement.bind(16, memory.namespace)
+        try statement.bind(17, memory.title)
+        try statement.bind(18, memory.id)
+        try statement.bind(19, memory.createdAt)
+        try statement.run()
+        try addText(row: row, memory, tagsText: tagsText)
+        try digest.memoryWritten(row: row, memory)
+        try vectorize(newRow: row, memory)
+        try addNameKey(row: row, memory)
+        try record(kind, id: memory.id, other: memory.namespace)
+    }
+
+    func write(_ memory: Memory, over existing: MemoryRow) throws(StoreError) {
+        let old = existing.memory
+        let tagsText = TagsText.encode(memory.tags)
+        let moved = !memory.namespace.hasSameBytes(as: old.namespace) || !memory.title.hasSameBytes(as: old.title)
+        let textChanged =
+            !memory.title.hasSameBytes(as: old.title) || !memory.content.hasSameBytes(as: old.content)
+            || !tagsText.hasSameBytes(as: existing.tagsText)
+        if textChanged { try removeText(existing) }
+        let statement = moved ? statements.moveMemory : statements.updateMemory
+        try bindChangeable(memory, row: existing.row, tagsText: tagsText, to: statement)
+        if moved {
+            try statement.bind(16, memory.namespace)
+            try statement.bind(17, memory.title)
+        }
+        try statement.run()
+        if textChanged { try addText(row: existing.row, memory, tagsText: tagsText) }
+        try digest.memoryWritten(row: existing.row, memory)
+        try vectorize(row: existing.row, memory, over: old)
+        if moved {
+            try removeNameKey(row: existing.row)
+            try addNameKey(row: existing.row, memory)
+        }
+        try record(
+            .stored, id: memory.id, other: memory.namespace, detail: moved ? Change.renamed : nil, before: old)
+    }
+
+    private func bindChangeable(
+        _ memory: Memory, row: Int64, tagsText: String, to statement: Statement
+    ) throws(StoreError) {
+        let fields = MetadataFields(metadata: memory.metadata)
+        try statement.bind(1, row)
+        try statement.bind(2, Int64(memory.tier.rawValue))
+        try statement.bind(3, Int64(memory.priority))
+        try statement.bind(4, memory.confidence)
+        try statement.bind(5, Int64(memory.accessCount))
+        try statement.bind(6, Int64(bitPattern: memory.version))
+        try statement.bind(7, memory.updatedAt)
+        try statement.bind(8, memory.lastAccessedAt)
+        try statement.bind(9, memory.expiresAt)
+        try statement.bind(10, memory.source)
+        try statement.bind(11, fields.agentID)
+        try statement.bind(12, fields.scope)
+        try statement.bind(13, tagsText)
+        try statement.bind(14, memory.metadata)
+        try statement.bind(15, memory.content)
+    }
+
+    private func addText(row: Int64, _ memory: Memory, tagsText: String) throws(StoreError) {
+        textChanges.add(row: row, .init(title: memory.title, content: memory.content, tags: tagsText))
+        if textChanges.isLarge { try writeText() }
+    }
+
+    private func removeText(_ existing: MemoryRow) throws(StoreError) {
+        let memory = existing.memory
+        textChanges.remove(
+            row: existing.row, .init(title: memory.title, content: memory.content, tags: existing.tagsText))
+        if textChanges.isLarge { try writeText() }
+    }
+}

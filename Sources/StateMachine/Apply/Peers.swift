@@ -1,0 +1,113 @@
+/// How far other stores have been told, and which clocks they showed.
+///
+/// Owns: the tables `peers`, `parked` and `clocks`. Must never: judge whether a peer took something: the leader's sender
+/// says so.
+
+extension ApplyContext {
+    func isParked(_ change: Int64, of address: String) throws(StoreError) -> Bool {
+        try row("SELECT 1 FROM parked WHERE address = ?1 AND change = ?2", [.text(address), .integer(change)]) { _ in
+            true
+        } ?? false
+    }
+
+    /// The oldest give way: what somebody will not take is told to people, not kept for it.
+    /// - Returns: false when it was refused before.
+    func park(
+        _ item: ParkedItem, of address: String, at: String, countMax: Int64
+    ) throws(StoreError) -> Bool {
+        let values: [Value] = [
+            .text(address), .integer(item.change), .text(item.kind), .text(item.id), .text(item.reason), .text(at),
+            .integer(0),
+        ]
+        if try isParked(item.change, of: address) {
+            try update(.parked, values)
+            return false
+        }
+        let count = try row("SELECT count(*) FROM parked WHERE address = ?1", [.text(address)]) { $0.int64(0) }
+        if count ?? 0 >= countMax {
+            let oldest = try row("SELECT min(change) FROM parked WHERE address = ?1", [.text(address)]) { $0.int64(0) }
+            if let oldest { try remove(.parked, key: [.text(address), .integer(oldest)]) }
+        }
+        try insert(.parked, values)
+        return true
+    }
+
+    func forgetParked(of address: String) throws(StoreError) {
+        let parked = try rows("SELECT change FROM parked WHERE address = ?1 ORDER BY change", [.text(address)]) {
+            $0.int64(0)
+        }
+        for change in parked { try remove(.parked, key: [.text(address), .integer(change)]) }
+    }
+
+    // MARK: clocks
+
+    /// - Returns: what is known under the receiver's name, for the answer. Under the common name that is the sender alone:
+    ///   strangers share it.
+    func noteClock(_ command: PushCommand) throws(StoreError) -> [PushReport.ClockEntry] {
+        if let seen = command.clock {
+            let known = try row(
+                "SELECT seen FROM clocks WHERE receiver = ?1 AND sender = ?2",
+                [.text(command.receiver), .text(command.sender)]
+            ) { $0.text(0) }
+            let values: [Value] = [
+                .text(command.receiver), .text(command.sender), .text(Timestamp.latest(seen, known)),
+                .integer(Int64(bitPattern: index)),
+            ]
+            if known == nil {
+                try insert(.clocks, values)
+                try removeOldClocks()
+            } else {
+                try update(.clocks, values)
+            }
+        }
+        let isCommon = command.receiver.isEmpty
+        return try rows(
+            "SELECT sender, seen FROM clocks WHERE receiver = ?1 \(isCommon ? "AND sender = ?2" : "") ORDER BY sender",
+            isCommon ? [.text(""), .text(command.sender)] : [.text(command.receiver)]
+        ) { .init(sender: $0.text(0), seen: $0.text(1)) }
+    }
+
+    private func removeOldClocks() throws(StoreError) {
+        let count = try row("SELECT count(*) FROM clocks", []) { $0.int64(0) } ?? 0
+        guard count > ChangeLimits.clocksMax else { return }
+        let oldest = try rows(
+            "SELECT receiver, sender FROM clocks ORDER BY number, receiver, sender LIMIT ?1",
+            [.integer(count - ChangeLimits.clocksMax)]
+        ) { statement -> [Value] in [.text(statement.text(0)), .text(statement.text(1))] }
+        for key in oldest { try remove(.clocks, key: key) }
+    }
+}
+
+extension Peer {
+    static let columns = Table.peers.columns.joined(separator: ", ")
+
+    init(_ statement: Statement) {
+        address = statement.text(0)
+        acked = statement.int64(1)
+        failed = statement.int64(2)
+        copy = statement.text(3)
+        pulledThrough = statement.optionalText(4)
+        addedAt = statement.text(5)
+        ackedAt = statement.optionalText(6)
+        parkedCount = statement.int64(7)
+    }
+
+    var values: [Value] {
+        [
+            .text(address), .integer(acked), .integer(failed), .text(copy), .optional(pulledThrough), .text(addedAt),
+            .optional(ackedAt), .integer(parkedCount),
+        ]
+    }
+}
+
+extension PeerStanding {
+    init(_ database: Database, lastChange: Int64) throws(StoreError) {
+        self.lastChange = lastChange
+        let statement = try database.statement("SELECT \(Peer.columns) FROM peers ORDER BY address")
+        defer { statement.reset() }
+        while try statement.step() {
+            let peer = Peer(statement)
+            peers[peer.address] = Position(acked: peer.acked, failed: peer.failed)
+        }
+    }
+}

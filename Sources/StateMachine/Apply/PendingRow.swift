@@ -1,0 +1,90 @@
+/// An action that waits for approval is stored in these shapes, with its votes.
+import JSON
+
+/// A row of `pending`.
+struct PendingRow: Hashable {
+    static let pending = "pending"
+    static let approved = "approved"
+    static let rejected = "rejected"
+
+    var number: Int64
+    var id: String
+    var action: ActionKind
+    var memoryID: String?
+    var namespace: String
+    /// JSON text, for people.
+    var payload: String
+    /// The governed command, encoded: what is executed.
+    var command: [UInt8]
+    var requestedBy: String
+    var requestedAt: String
+    var status: String
+    var decidedBy: String?
+    var decidedAt: String?
+    /// JSON text: votes in order.
+    var approvals: String
+
+    static let columns = Table.pending.columns.joined(separator: ", ")
+
+    var values: [Value] {
+        [
+            .integer(number), .text(id), .integer(Int64(action.rawValue)), .optional(memoryID), .text(namespace),
+            .text(payload), .blob(command), .text(requestedBy), .text(requestedAt), .text(status),
+            .optional(decidedBy), .optional(decidedAt), .text(approvals),
+        ]
+    }
+}
+
+extension PendingRow {
+    /// Reads the current row of a statement that selected `columns`.
+    init(_ statement: Statement) throws(StoreError) {
+        guard let action = ActionKind(rawValue: UInt8(truncatingIfNeeded: statement.int64(2))) else {
+            throw StoreError(doing: "read a pending action", message: "its action is \(statement.int64(2))")
+        }
+        number = statement.int64(0)
+        id = statement.text(1)
+        self.action = action
+        memoryID = statement.optionalText(3)
+        namespace = statement.text(4)
+        payload = statement.text(5)
+        command = statement.blob(6)
+        requestedBy = statement.text(7)
+        requestedAt = statement.text(8)
+        status = statement.text(9)
+        decidedBy = statement.optionalText(10)
+        decidedAt = statement.optionalText(11)
+        approvals = statement.text(12)
+    }
+}
+
+/// The votes of one pending action, as the JSON text that is stored and shown.
+enum PendingVotes {
+    struct Vote: Hashable {
+        var agentID: String
+        var approvedAt: String
+    }
+
+    static func encode(_ votes: [Vote]) -> String {
+        JSONValue.array(
+            votes.map { ["agent_id": .string($0.agentID), "approved_at": .string($0.approvedAt)] }
+        ).text
+    }
+
+    /// Written by this module alone, so what does not read is no vote.
+    static func decode(_ text: String) -> [Vote] {
+        do {
+            return try JSONValue.parse(text).arrayValue?.compactMap { value in
+                guard let agent = value["agent_id"]?.stringValue, let at = value["approved_at"]?.stringValue else {
+                    return nil
+                }
+                return Vote(agentID: agent, approvedAt: at)
+            } ?? []
+        } catch {
+            return []
+        }
+    }
+}
+
+enum ASCIIFold {
+    static func lowercased(_ byte: UInt8) -> UInt8 { byte >= 0x41 && byte <= 0x5A ? byte + 0x20 : byte }
+}

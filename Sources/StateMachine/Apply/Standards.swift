@@ -1,0 +1,75 @@
+/// A namespace may be bound to a memory, its standard, which may hold a policy. This file owns the table `standards`.
+
+enum StandardRow {
+    static let tag = "_namespace_standard"
+    /// The tag as the full-text index has it: it cuts words at underscores.
+    static let tagWords = "tags : \"namespace standard\""
+    static let owner = "system"
+    static func title(_ namespace: String) -> String { "_standard:\(namespace)" }
+}
+
+extension ApplyContext {
+    struct Standard: Hashable {
+        var memoryID: String
+        var parent: String?
+    }
+
+    func standard(of namespace: String) throws(StoreError) -> Standard? {
+        try row("SELECT standard_id, parent_namespace FROM standards WHERE namespace = ?1", [.text(namespace)]) {
+            Standard(memoryID: $0.text(0), parent: $0.optionalText(1))
+        }
+    }
+
+    func bindStandard(_ namespace: String, to memoryID: String, parent: String?, at: String) throws(StoreError) {
+        let values: [Value] = [.text(namespace), .text(memoryID), .optional(parent), .text(at)]
+        if try standard(of: namespace) == nil {
+            try insert(.standards, values)
+            standardsCount += 1
+        } else {
+            try update(.standards, values)
+        }
+        try record(.standardSet, id: namespace, other: memoryID)
+    }
+
+    /// A standard, and the policy it may hold, ends when somebody ends it, not by the usual life of a memory.
+    func makePermanent(_ existing: MemoryRow, at: String) throws(StoreError) {
+        guard existing.memory.tier != .long || existing.memory.expiresAt != nil else { return }
+        var memory = existing.memory
+        memory.tier = .long
+        memory.expiresAt = nil
+        memory.updatedAt = later(at, than: memory.updatedAt)
+        memory.version = index
+        try write(memory, over: existing)
+    }
+
+    /// Whether some namespace stands under it, and that is kept.
+    func isKeptStandard(_ memory: Memory) throws(StoreError) -> Bool {
+        guard meta.keepsPromises, !StoreMutant.policyAges, standardsCount > 0 else { return false }
+        return try row("SELECT 1 FROM standards WHERE standard_id = ?1 LIMIT 1", [.text(memory.id)]) { _ in true }
+            ?? false
+    }
+
+    /// The name cut at its last dash, again and again, until a namespace has a standard.
+    func detectedParent(of namespace: String) throws(StoreError) -> String? {
+        var rest = namespace[...]
+        while let dash = rest.utf8.lastIndex(of: UInt8(ascii: "-")) {
+            rest = rest[..<dash]
+            if !rest.isEmpty, try standard(of: String(rest)) != nil { return String(rest) }
+        }
+        return nil
+    }
+
+    /// Standards go with their memory.
+    func removeStandards(of id: String) throws(StoreError) {
+        guard standardsCount > 0 else { return }
+        let namespaces = try rows(
+            "SELECT namespace FROM standards WHERE standard_id = ?1 ORDER BY namespace", [.text(id)]
+        ) { $0.text(0) }
+        for namespace in namespaces { try removeStandard(namespace) }
+    }
+
+    func removeStandard(_ namespace: String) throws(StoreError) {
+        try remove(.standards, key: [.text(namespace)])
+        standardsCount -= 1
+    }
+}

@@ -1,0 +1,31 @@
+/// The store's own time, as the nodes agree on it.
+///
+/// Owns: the table `clock`, and how far a command may reach with a time of its own. Must never: let one node's clock move
+/// the store's time once a majority has agreed on one.
+
+extension ApplyContext {
+    /// What was proposed with a cut-off this far ahead of the agreed time comes from a wrong clock.
+    private static let aheadNanosecondsMax: Int64 = 3_600 * 1_000_000_000
+
+    func keepAgreedTime() throws(StoreError) {
+        if try row("SELECT 1 FROM clock", [], { _ in true }) == nil {
+            try insert(.clock, agreedTime.values)
+        } else {
+            try update(.clock, agreedTime.values)
+        }
+    }
+
+    /// What destroys by time does not reach beyond the time that the nodes agree on.
+    func isBelievable(cutOff: String) -> Bool {
+        guard meta.keepsPromises, !StoreMutant.collectsByOneClock, agreedTime.agreedRound > 0,
+            let instant = Timestamp.parse(cutOff)
+        else { return true }
+        return Timestamp.difference(instant, logTime) <= Self.aheadNanosecondsMax
+    }
+
+    static func readAgreedTime(_ database: Database) throws(StoreError) -> AgreedTime {
+        let statement = try database.statement("SELECT \(Table.clock.columns.joined(separator: ", ")) FROM clock")
+        defer { statement.reset() }
+        return try statement.step() ? AgreedTime(statement) : AgreedTime()
+    }
+}

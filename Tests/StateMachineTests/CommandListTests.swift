@@ -1,0 +1,22 @@
+/// The compiler demands a case for every command, but not its decoder; these tests do.
+import Foundation
+import Testing
+
+@testable import StateMachine
+
+@Suite struct CommandListTests {
+    @Test func `every file of a command has a decoder under a number of its own`() throws {
+        let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent().path
+        let files = try FileManager.default.contentsOfDirectory(
+            atPath: folder + "/../../Sources/StateMachine/Apply/Commands")
+        #expect(Command.decoders.count == files.count { $0.hasSuffix("Command.swift") })
+        #expect(Set(Command.decoders.map(\.number)).count == Command.decoders.count)
+    }
+
+    @Test func `numbers that have been in a log keep their level`() {
+        let numbers: [UInt16: [Int]] = [0: Array(1...6), 2: Array(16...35), 3: [48, 49, 50, 51, 56, 57]]
+        for (level, known) in numbers {
+            for number in known { #expect(CommandDecoder.byNumber[number]?.featureLevel == level) }
+        }
+    }
+}
