@@ -98,7 +98,7 @@ func replicatedRows(_ applied: AppliedState, directory: String) throws -> [Strin
     let name = try #require(names.count == 1 ? names.first : nil, "one generation, found \(names)")
     let database = try Database(path: "\(directory)/\(name)/state.db", mode: .readOnly, cacheBytes: 1 << 20)
     var lines: [String] = []
-    let tables = try database.integer("SELECT schema_version FROM meta") >= Schema.tablesVersion
+    let tables = try database.integer("SELECT schema_version FROM meta") >= BaselineSchema.version
     let selects =
         [
             "SELECT * FROM meta", "SELECT * FROM memories ORDER BY row", "SELECT * FROM registers ORDER BY key",

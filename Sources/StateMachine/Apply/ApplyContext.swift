@@ -51,7 +51,7 @@ final class ApplyContext {
         self.sessions = try SessionLedger(database, options: options)
         self.index = meta.applied.index
         self.logTime = meta.applied.logTimeNanoseconds
-        guard hasTables else { return }
+        database.schemaVersion = meta.schemaVersion
         standardsCount = try database.integer("SELECT count(*) FROM standards")
         subscriptionsCount = try database.integer("SELECT count(*) FROM subscriptions")
         deliveriesCount = try database.integer("SELECT count(*) FROM deliveries")
@@ -68,8 +68,6 @@ final class ApplyContext {
         nameKeysCount = try database.integer("SELECT count(*) FROM name_keys")
         try findTextIndexes()
     }
-
-    var hasTables: Bool { meta.hasTables }
 
     /// Every replica migrates with the entry that raises the level, between the same two commands.
     private func migrate(toLevel level: UInt16) throws(StoreError) {
@@ -162,7 +160,7 @@ final class ApplyContext {
             return OutcomeCodec.encode(.none)
         }
         try expireSessions()
-        vectors = envelope.vectors
+        vectors = database.hasStandIn(for: .vectors) ? nil : envelope.vectors
         caller = envelope.caller
         defer {
             vectors = nil

@@ -15,7 +15,6 @@ extension ApplyContext {
         try digest.memoryRemoved(row: existing.row, id: existing.memory.id)
         try forgetVector(row: existing.row)
         try removeNameKey(row: existing.row)
-        guard hasTables else { return }
         try removeLinks(of: existing.memory.id)
         try removeStandards(of: existing.memory.id)
         let memory = existing.memory

@@ -35,14 +35,13 @@ extension ApplyContext {
     /// After a row was inserted.
     func vectorize(newRow row: Int64, _ memory: Memory) throws(StoreError) {
         changes.append(.written(row: row, RowFacts(memory)))
-        guard hasTables, let vector = attachedVector(memory) else { return }
+        guard let vector = attachedVector(memory) else { return }
         try setVector(row, vector)
     }
 
     /// After a row was changed.
     func vectorize(row: Int64, _ memory: Memory, over old: Memory) throws(StoreError) {
         changes.append(.written(row: row, RowFacts(memory)))
-        guard hasTables else { return }
         guard !memory.title.hasSameBytes(as: old.title) || !memory.content.hasSameBytes(as: old.content) else {
             return
         }
@@ -56,7 +55,7 @@ extension ApplyContext {
     /// After a row was removed.
     func forgetVector(row: Int64) throws(StoreError) {
         changes.append(.removed(row: row))
-        if hasTables { try removeVector(row) }
+        try removeVector(row)
     }
 
     private func attachedVector(_ memory: Memory) -> StoredVector? {

@@ -20,7 +20,7 @@ struct RecallContents {
     ///   - kept: an index of vectors of this model, from this cluster; it is brought up to date and used.
     ///   - path: the file of one, if `kept` is nil.
     init(
-        _ database: Database, model: VectorModel?, hasTables: Bool, appliedIndex: UInt64, kept: Kept? = nil,
+        _ database: Database, model: VectorModel?, appliedIndex: UInt64, kept: Kept? = nil,
         path: String? = nil
     ) throws(StoreError) {
         state.appliedIndex = appliedIndex
@@ -31,10 +31,11 @@ struct RecallContents {
             state.vectors = RowVectors(model, index: kept.index)
             // None of it is in a file of this generation.
             if path == nil { state.unsavedCount = kept.index.liveCount }
-            if hasTables { try catchUp(database, model, coveredIndex: kept.coveredIndex) }
+            // This names an index, which the stand-in for an absent table does not have.
+            if !database.hasStandIn(for: .vectors) { try catchUp(database, model, coveredIndex: kept.coveredIndex) }
         } else {
             state.vectors = RowVectors(model, index: try Self.empty(model))
-            if hasTables { try readVectors(database, model) }
+            try readVectors(database, model)
         }
     }
 

@@ -124,7 +124,7 @@ extension StoreReader {
         if let standing = try memory(id: incoming.id) { return PushMerge.isNewer(incoming, than: standing) }
         if let expiry = incoming.expiresAt, !Timestamp.isLater(expiry, than: now) { return false }
         // What was archived here and lives on there is news too: the peer has to be told again.
-        guard hasTables, let end = try archiveEnd(incoming.id) else { return true }
+        guard let end = try archiveEnd(incoming.id) else { return true }
         return end.isToldAgain || Timestamp.isLater(incoming.updatedAt, than: end.time)
     }
 
@@ -173,7 +173,6 @@ extension StoreReader {
 
     /// Links in the order of their keys, after this one.
     public func links(after key: LinkKey?, limit: Int) throws(StoreError) -> [LinkKey] {
-        guard hasTables else { return [] }
         let statement = try database.statement(
             """
             SELECT source_id, target_id, relation FROM links WHERE (source_id, target_id, relation) > (?1, ?2, ?3)
@@ -214,7 +213,6 @@ extension StoreReader {
 
     /// Whether the memory is in the archive.
     public func isArchived(_ id: String) throws(StoreError) -> Bool {
-        guard hasTables else { return false }
         let statement = try database.statement("SELECT 1 FROM archive WHERE id = ?1")
         defer { statement.reset() }
         try statement.bind(1, id)
@@ -223,7 +221,6 @@ extension StoreReader {
 
     /// A memory as it was when it was archived.
     public func archivedMemory(id: String) throws(StoreError) -> Memory? {
-        guard hasTables else { return nil }
         let statement = try database.statement("SELECT \(ArchivedMemory.columns) FROM archive WHERE id = ?1")
         defer { statement.reset() }
         try statement.bind(1, id)
@@ -232,7 +229,6 @@ extension StoreReader {
 
     /// Whether the link is there, whatever its times.
     public func hasLink(_ key: LinkKey) throws(StoreError) -> Bool {
-        guard hasTables else { return false }
         let statement = try database.statement(
             "SELECT 1 FROM links WHERE source_id = ?1 AND target_id = ?2 AND relation = ?3")
         defer { statement.reset() }

@@ -69,7 +69,7 @@ extension StoreReader {
     private var tables: [(table: String, key: String)] {
         let first = ["configuration", "meta", "memories", "registers", "sessions"]
         let names =
-            first + (hasTables ? Table.all.map(\.name) : [])
+            first + Table.all.filter { !database.hasStandIn(for: $0) }.map(\.name)
             + (hasChanges ? Table.ofChanges.map(\.name) : [])
         return names.compactMap { name in Table.keys[name].map { (name, $0) } }
     }

@@ -54,7 +54,6 @@ extension StoreReader {
 
     /// Both directions, oldest first.
     public func links(of id: String) throws(StoreError) -> [Link] {
-        guard hasTables else { return [] }
         let statement = try database.statement(
             """
             SELECT * FROM (SELECT source_id, target_id, relation, created_at FROM links WHERE source_id = ?1
@@ -74,7 +73,6 @@ extension StoreReader {
     public func timeline(
         of sourceID: String, since: String?, until: String?, limit: Int
     ) throws(StoreError) -> [GraphStep] {
-        guard hasTables else { return [] }
         var parts = QueryParts()
         parts.require("links.source_id = ?", .text(sourceID))
         parts.require("links.valid_from IS NOT NULL")
@@ -95,7 +93,7 @@ extension StoreReader {
     /// Walks outwards level by level. Every row of a level comes before those of the next, so the walk ends with the
     /// level that fills the answer.
     public func walk(_ query: GraphQuery) throws(StoreError) -> [GraphStep] {
-        guard hasTables, query.limit > 0 else { return [] }
+        guard query.limit > 0 else { return [] }
         var known: [String: [GraphStep]] = [:]
         var frontier = [[query.sourceID]]
         var found: [GraphStep] = []

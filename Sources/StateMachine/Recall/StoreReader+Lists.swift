@@ -47,7 +47,6 @@ extension StoreReader {
     public func archived(
         namespace: String?, limit: Int, offset: Int, after: (archivedAt: String, id: String)? = nil
     ) throws(StoreError) -> [ArchivedMemory] {
-        guard hasTables else { return [] }
         var parts = QueryParts()
         if let namespace { parts.require("namespace = ?", .text(namespace)) }
         if let after {
@@ -70,7 +69,6 @@ extension StoreReader {
 
     /// By namespace, largest first.
     public func archiveCounts() throws(StoreError) -> [StoreStats.NamespaceCount] {
-        guard hasTables else { return [] }
         let statement = try database.statement(
             "SELECT namespace, count(*) FROM archive GROUP BY namespace ORDER BY count(*) DESC, namespace")
         defer { statement.reset() }
@@ -107,7 +105,6 @@ extension StoreReader {
     public func pendingActions(
         status: String?, limit: Int, before: Int64? = nil
     ) throws(StoreError) -> [PendingAction] {
-        guard hasTables else { return [] }
         var parts = QueryParts()
         if let status { parts.require("status = ?", .text(status)) }
         if let before { parts.require("number < ?", .integer(before)) }
@@ -121,7 +118,6 @@ extension StoreReader {
     }
 
     public func pendingCount() throws(StoreError) -> Int {
-        guard hasTables else { return 0 }
         return Int(try database.integer("SELECT count(*) FROM pending WHERE status = '\(PendingRow.pending)'"))
     }
 
@@ -129,7 +125,6 @@ extension StoreReader {
 
     /// The newest entity with exactly this alias; expired ones still answer to their names.
     public func entity(alias: String, namespace: String?) throws(StoreError) -> Entity? {
-        guard hasTables else { return nil }
         let filter = namespace == nil ? "" : "AND memories.namespace = ?2"
         let found: (id: String, name: String, namespace: String)?
         do {
@@ -158,7 +153,6 @@ extension StoreReader {
 
     /// Newest first; those that `owner` made or that are about it.
     public func subscriptions(owner: String?) throws(StoreError) -> [Subscription] {
-        guard hasTables else { return [] }
         let filter = owner == nil ? "" : "WHERE agent_filter = ?1 OR created_by = ?1"
         let statement = try database.statement(
             """
@@ -175,7 +169,6 @@ extension StoreReader {
 
     /// What is to be told next, oldest first.
     public func deliveries(limit: Int) throws(StoreError) -> [Delivery] {
-        guard hasTables else { return [] }
         let statement = try database.statement("SELECT \(Delivery.columns) FROM deliveries ORDER BY number LIMIT ?1")
         defer { statement.reset() }
         try statement.bind(1, StoreReader.limit(limit))
@@ -185,7 +178,6 @@ extension StoreReader {
     }
 
     public func subscriptionCount() throws(StoreError) -> Int {
-        guard hasTables else { return 0 }
         return Int(try database.integer("SELECT count(*) FROM subscriptions"))
     }
 
@@ -207,7 +199,6 @@ extension StoreReader {
 
     /// Links between live memories.
     public func exportLinks(now: String) throws(StoreError) -> [Link] {
-        guard hasTables else { return [] }
         let statement = try database.statement(
             """
             SELECT links.source_id, links.target_id, links.relation, links.created_at FROM links

@@ -99,7 +99,6 @@ extension StoreReader {
     }
 
     private func standardRow(_ namespace: String) throws(StoreError) -> (memoryID: String, parent: String?)? {
-        guard hasTables else { return nil }
         let statement = try database.statement(
             "SELECT standard_id, parent_namespace FROM standards WHERE namespace = ?1")
         defer { statement.reset() }
@@ -136,7 +135,6 @@ extension StoreReader {
 
     /// Namespaces whose standard has a policy.
     public func policyCount() throws(StoreError) -> Int {
-        guard hasTables else { return 0 }
         return Int(
             try database.integer(
                 """

@@ -24,7 +24,6 @@ public struct LinkRow: Hashable, Sendable {
 extension StoreReader {
     /// nil: there is no such link.
     public func link(_ key: LinkKey) throws(StoreError) -> LinkRow? {
-        guard hasTables else { return nil }
         let statement = try database.statement(
             """
             SELECT created_at, valid_until FROM links WHERE source_id = ?1 AND target_id = ?2 AND relation = ?3
@@ -38,7 +37,6 @@ extension StoreReader {
     }
 
     public func pendingAction(id: String) throws(StoreError) -> PendingAction? {
-        guard hasTables else { return nil }
         let statement = try database.statement("SELECT \(PendingRow.columns) FROM pending WHERE id = ?1")
         defer { statement.reset() }
         try statement.bind(1, id)
@@ -57,7 +55,6 @@ extension StoreReader {
     private func bindings(
         _ condition: String, _ namespace: String, _ limit: Int
     ) throws(StoreError) -> [StandardBinding] {
-        guard hasTables else { return [] }
         let statement = try database.statement(
             "SELECT namespace, standard_id, parent_namespace, updated_at FROM standards \(condition)")
         defer { statement.reset() }
@@ -77,7 +74,6 @@ extension StoreReader {
     public func archivedIDs(
         after time: String, id: String, limit: Int
     ) throws(StoreError) -> [(id: String, archivedAt: String)] {
-        guard hasTables else { return [] }
         let statement = try database.statement(
             """
             SELECT id, archived_at FROM archive WHERE archived_at > ?1 OR (archived_at = ?1 AND id > ?2)

@@ -39,7 +39,7 @@ extension StoreReader {
     }
 
     private func linksCount() throws(StoreError) -> Int {
-        hasTables ? Int(try database.integer("SELECT count(*) FROM links")) : 0
+        Int(try database.integer("SELECT count(*) FROM links"))
     }
 
     private func expiring(from now: String) throws(StoreError) -> Int {

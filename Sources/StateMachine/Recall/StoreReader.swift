@@ -9,9 +9,7 @@ public struct StoreReader {
     public let appliedIndex: UInt64
     /// Row numbers ever given out; at least the number of rows.
     let rowsEver: Int64
-    /// Whether the tables of feature level 2 are there; without them there is nothing in them.
-    let hasTables: Bool
-    /// Whether those of feature level 3 are there.
+    /// Whether the tables of feature level 3 are there.
     public let hasChanges: Bool
     /// Cuts texts as the text index does; nil while that is the former one.
     let cutter: WordCutter?
@@ -28,7 +26,7 @@ public struct StoreReader {
         let meta = try Meta.read(database)
         self.appliedIndex = meta.applied.index
         self.rowsEver = meta.nextRow - 1
-        self.hasTables = meta.hasTables
+        database.schemaVersion = meta.schemaVersion
         self.hasChanges = meta.hasChanges
         self.cutter = meta.hasWords ? database.cutter : nil
     }

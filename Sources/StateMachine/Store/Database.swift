@@ -21,6 +21,10 @@ final class Database {
     /// How the text index cuts its texts.
     let cutter = WordCutter()
     private var statements: [String: Statement] = [:]
+    /// Whoever reads `meta` on this connection says here which schema it sees. Statements are prepared for one schema.
+    var schemaVersion = Schema.version {
+        didSet { if schemaVersion != oldValue { statements.removeAll() } }
+    }
 
     /// Distinct texts prepared per connection; queries are composed from few parts, so this is never met in practice.
     private static let statementsMax = 256
@@ -108,7 +112,7 @@ final class Database {
     func statement(_ sql: String) throws(StoreError) -> Statement {
         if let known = statements[sql] { return known }
         if statements.count >= Database.statementsMax { statements.removeAll() }
-        let made = try Statement(database: handle, sql: sql)
+        let made = try Statement(database: handle, sql: withAbsentTablesEmpty(sql))
         statements[sql] = made
         return made
     }

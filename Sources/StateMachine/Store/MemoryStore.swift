@@ -74,7 +74,7 @@ public final class MemoryStore: @unchecked Sendable {
         let vectors = try vectorPath(generation, options: options)
         if let vectors { try removeStaleVectors(generation, keeping: vectors) }
         let contents = try RecallContents(
-            writer.database, model: options.vectorModel, hasTables: writer.context.hasTables,
+            writer.database, model: options.vectorModel,
             appliedIndex: writer.context.meta.applied.index,
             path: try vectors.flatMap { (path) throws(StoreError) in try files.exists(path) ? path : nil })
         let hasKeeper = options.vectorModel != nil && !files.isSingleThreaded
@@ -126,9 +126,6 @@ public final class MemoryStore: @unchecked Sendable {
 
     /// Whether stored rows are yet to be brought to that level, step by step (`MigrateRowsCommand`). Any thread.
     public func isMigrating() -> Bool { migrating.withLock { $0 } }
-
-    /// Whether commands of feature level 2 can follow what is applied. Any thread.
-    public func hasTables() -> Bool { featureLevel() >= FeatureLevel.tables }
 
     /// How far other stores have been told, as of what is applied. Any thread.
     public func peerStanding() -> PeerStanding { peers.value }
@@ -347,7 +344,7 @@ public final class MemoryStore: @unchecked Sendable {
     private func replacedIndex(_ fresh: Writer, appliedBefore: UInt64) throws(StoreError) -> RecallIndex {
         let kept = index.vectorIndex.map { RecallContents.Kept(index: $0, coveredIndex: appliedBefore) }
         let contents = try RecallContents(
-            fresh.database, model: options.vectorModel, hasTables: fresh.context.hasTables,
+            fresh.database, model: options.vectorModel,
             appliedIndex: fresh.context.meta.applied.index, kept: kept)
         return try MemoryStore.recallIndex(contents, fresh.generation, options: options, keeper: keeper)
     }

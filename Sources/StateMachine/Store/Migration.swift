@@ -8,18 +8,19 @@ enum Migration {
     /// The schema that commands of a feature level need.
     static func schemaVersion(featureLevel: UInt16) -> Int64 {
         if featureLevel >= FeatureLevel.changes { return Schema.changesVersion }
-        return featureLevel >= FeatureLevel.tables ? Schema.tablesVersion : Schema.versionMin
+        return BaselineSchema.version(for: featureLevel)
     }
 
     /// Does nothing when the store is there already.
     static func run(to version: Int64, from found: Int64, in database: Database) throws(StoreError) {
         guard found < version else { return }
-        if found < Schema.tablesVersion {
-            for definition in Table.definitions { try database.execute(definition) }
+        if found < BaselineSchema.version {
+            for definition in BaselineSchema.stepDefinitions { try database.execute(definition) }
         }
         if found < Schema.changesVersion, version >= Schema.changesVersion {
             for definition in Table.changeDefinitions { try database.execute(definition) }
         }
         try database.execute("UPDATE meta SET schema_version = \(version) WHERE one = 1")
+        database.schemaVersion = version
     }
 }

@@ -1,68 +1,19 @@
 /// The tables of a store.
 ///
-/// Owns: the DDL and its version, and the one row of `meta`. Must never: use triggers: they make FTS5 flush its pending
+/// Owns: the versions of the schema, and the one row of `meta`. Must never: use triggers: they make FTS5 flush its pending
 /// terms for every row (docs/decisions/002-sqlite-c-api.md).
 
 enum Schema {
     /// Stored in `meta`; a database of a version outside these is refused. A store begins with the least and is
     /// migrated by the log (`Migration`).
-    static let versionMin: Int64 = 2
-    /// With the tables of feature level 2.
-    static let tablesVersion: Int64 = 3
-    /// With those of feature level 3.
+    static let versionMin = BaselineSchema.foundingVersion
+    /// This version adds the tables of feature level 3.
     static let changesVersion: Int64 = 4
-    /// With an index of words in every script, and stored rows as feature level 3 writes them (`RowMigration`).
+    /// This version has an index of words in every script, and stored rows as feature level 3 writes them (`RowMigration`).
     static let wordsVersion: Int64 = 5
     static let version = wordsVersion
     /// Bytes. An FTS5 leaf (4050 bytes) fills one page; twice the size measured no faster and writes more per commit.
     static let pageBytes = 4096
-
-    /// Small columns first: filters and scores are read without touching the overflow pages of content.
-    /// `agent_id` and `scope` are computed when a row is written, from its metadata, for filters.
-    private static let tables = [
-        """
-        CREATE TABLE meta (
-            one INTEGER PRIMARY KEY CHECK (one = 1), schema_version INTEGER NOT NULL,
-            applied_index INTEGER NOT NULL, applied_term INTEGER NOT NULL, log_time INTEGER NOT NULL,
-            digest BLOB NOT NULL, next_row INTEGER NOT NULL, session_ttl INTEGER NOT NULL,
-            session_rows_max INTEGER NOT NULL, session_bytes_max INTEGER NOT NULL)
-        """,
-        // The cluster configuration last applied, as it stood in its entry. A table of its own, because the row of
-        // `meta` is written with every transaction and this one hardly ever.
-        """
-        CREATE TABLE configuration (
-            one INTEGER PRIMARY KEY CHECK (one = 1), entry_index INTEGER NOT NULL, bytes BLOB NOT NULL)
-        """,
-        """
-        CREATE TABLE memories (
-            row INTEGER PRIMARY KEY, id TEXT NOT NULL, tier INTEGER NOT NULL, priority INTEGER NOT NULL,
-            confidence REAL NOT NULL, access_count INTEGER NOT NULL, version INTEGER NOT NULL,
-            created_at TEXT NOT NULL, updated_at TEXT NOT NULL, last_accessed_at TEXT, expires_at TEXT,
-            source TEXT NOT NULL, agent_id TEXT, scope TEXT NOT NULL, namespace TEXT NOT NULL, title TEXT NOT NULL,
-            tags TEXT NOT NULL, metadata TEXT NOT NULL, content TEXT NOT NULL)
-        """,
-        // One index serves exact ids and prefixes, which match ignoring ASCII case; exactness of the former and
-        // uniqueness are checked by the applier.
-        "CREATE INDEX memories_id ON memories (id COLLATE NOCASE)",
-        "CREATE UNIQUE INDEX memories_title ON memories (namespace, title)",
-        // `tier` rides along so that statistics read this index alone.
-        "CREATE INDEX memories_namespace_order ON memories (namespace, priority DESC, updated_at DESC, tier)",
-        "CREATE INDEX memories_order ON memories (priority DESC, updated_at DESC)",
-        "CREATE INDEX memories_expiry ON memories (expires_at) WHERE expires_at IS NOT NULL",
-        """
-        CREATE VIRTUAL TABLE memories_fts USING fts5(
-            title, content, tags, content = 'memories', content_rowid = 'row')
-        """,
-        """
-        CREATE TABLE registers (
-            key TEXT PRIMARY KEY, version INTEGER NOT NULL, value BLOB NOT NULL) WITHOUT ROWID
-        """,
-        """
-        CREATE TABLE sessions (
-            number INTEGER PRIMARY KEY, key TEXT NOT NULL UNIQUE, request_digest BLOB NOT NULL,
-            logged_at INTEGER NOT NULL, outcome BLOB NOT NULL)
-        """,
-    ]
 
     /// Merging segments in eights instead of fours saves a tenth of the work of small commits, still without the pauses of
     /// merging only at the limit of sixteen.
@@ -74,7 +25,7 @@ enum Schema {
         try database.execute("PRAGMA page_size = \(pageBytes)")
         try database.execute("PRAGMA journal_mode = WAL")
         try database.execute("BEGIN IMMEDIATE")
-        for table in tables { try database.execute(table) }
+        for definition in BaselineSchema.foundingDefinitions { try database.execute(definition) }
         try database.execute(mergingSQL("memories_fts"))
         let insert = try database.statement("INSERT INTO meta VALUES (1, ?, 0, 0, 0, ?, 1, ?, ?, ?)")
         try insert.bind(1, versionMin)
@@ -141,8 +92,6 @@ struct Meta: Hashable {
             nextRow: statement.int64(4), schemaVersion: statement.int64(5))
     }
 
-    /// Whether the tables of feature level 2 are there.
-    var hasTables: Bool { schemaVersion >= Schema.tablesVersion }
     /// Whether the tables of feature level 3 are there.
     var hasChanges: Bool { schemaVersion >= Schema.changesVersion }
     /// Whether the text index has the words of every script.
@@ -151,7 +100,7 @@ struct Meta: Hashable {
     /// condition, a policy. Earlier entries of a log have to come to the same rows as ever.
     var keepsPromises: Bool { hasChanges }
     /// The level of the commands that can follow.
-    var featureLevel: UInt16 { hasChanges ? FeatureLevel.changes : hasTables ? FeatureLevel.tables : 0 }
+    var featureLevel: UInt16 { hasChanges ? FeatureLevel.changes : BaselineSchema.featureLevel(of: schemaVersion) }
 
     private static func readConfiguration(_ database: Database) throws(StoreError) -> StoredConfiguration? {
         let statement = try database.statement("SELECT entry_index, bytes FROM configuration")

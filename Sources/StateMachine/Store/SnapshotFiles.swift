@@ -6,12 +6,12 @@
 extension MemoryStore {
     /// What this build can install.
     public static var snapshotFormatsRead: ClosedRange<UInt16> {
-        UInt16(Schema.tablesVersion)...UInt16(Schema.version)
+        UInt16(BaselineSchema.version)...UInt16(Schema.version)
     }
 
-    /// The format of a snapshot is the version of its tables. The first builds, whose tables were of versions 2 and 3, call
-    /// both 3, and read nothing else: until the cluster reaches the next level a new node has to speak like them.
-    static func snapshotFormat(schemaVersion: Int64) -> UInt16 { UInt16(max(schemaVersion, Schema.tablesVersion)) }
+    /// The format of a snapshot is the version of its tables. The first release calls schemas 2 and 3
+    /// both 3, and reads nothing else: until the cluster reaches the next level a new node has to speak like it.
+    static func snapshotFormat(schemaVersion: Int64) -> UInt16 { UInt16(max(schemaVersion, BaselineSchema.version)) }
 
     /// Exactly `count` bytes of a snapshot made here.
     public func readSnapshot(path: String, atBytes offset: UInt64, count: Int) throws(StoreError) -> [UInt8] {

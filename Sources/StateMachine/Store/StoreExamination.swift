@@ -29,9 +29,8 @@ extension MemoryStore {
             let missing = try database.integer(
                 "SELECT count(*) FROM memories WHERE row NOT IN (SELECT id FROM memories_fts_docsize)")
             if missing > 0 { found.append("the text index lacks \(missing) rows") }
-            let hasTables = try database.integer("SELECT schema_version FROM meta") >= Schema.tablesVersion
             let fresh = try RecallContents(
-                database, model: options.vectorModel, hasTables: hasTables, appliedIndex: applied().index)
+                database, model: options.vectorModel, appliedIndex: applied().index)
             found += index.view().differences(
                 from: RecallView(directory: fresh.state.directory, vectors: fresh.state.vectors))
             return found

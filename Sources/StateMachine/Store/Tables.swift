@@ -1,6 +1,6 @@
 /// The replicated tables of feature level 2, as values: names, columns, keys.
 ///
-/// Owns: the DDL of schema 3 and the statements made from it. Must never: be written to except through
+/// Owns: the statements that write their rows. Must never: be written to except through
 /// `ApplyContext.insert`, `update` and `remove`, which tell the digest.
 
 struct Table: Sendable {
@@ -72,66 +72,6 @@ struct Table: Sendable {
         for table in all + ofChanges { keys[table.name] = table.key }
         return keys
     }()
-
-    /// What migrating to schema 3 runs.
-    static let definitions = [
-        """
-        CREATE TABLE links (
-            source_id TEXT NOT NULL, target_id TEXT NOT NULL, relation TEXT NOT NULL, created_at TEXT NOT NULL,
-            valid_from TEXT, valid_until TEXT, observed_by TEXT,
-            PRIMARY KEY (source_id, target_id, relation)) WITHOUT ROWID
-        """,
-        "CREATE INDEX links_target ON links (target_id)",
-        "CREATE INDEX links_timeline ON links (source_id, valid_from, created_at)",
-        """
-        CREATE TABLE archive (
-            id TEXT PRIMARY KEY, tier INTEGER NOT NULL, priority INTEGER NOT NULL, confidence REAL NOT NULL,
-            access_count INTEGER NOT NULL, created_at TEXT NOT NULL, updated_at TEXT NOT NULL, last_accessed_at TEXT,
-            expires_at TEXT, source TEXT NOT NULL, namespace TEXT NOT NULL, title TEXT NOT NULL, tags TEXT NOT NULL,
-            metadata TEXT NOT NULL, content TEXT NOT NULL, archived_at TEXT NOT NULL, archive_reason TEXT NOT NULL)
-        """,
-        "CREATE INDEX archive_order ON archive (archived_at DESC, id)",
-        "CREATE INDEX archive_namespace_order ON archive (namespace, archived_at DESC, id)",
-        """
-        CREATE TABLE standards (
-            namespace TEXT PRIMARY KEY, standard_id TEXT NOT NULL, parent_namespace TEXT, updated_at TEXT NOT NULL)
-            WITHOUT ROWID
-        """,
-        "CREATE INDEX standards_memory ON standards (standard_id)",
-        """
-        CREATE TABLE aliases (
-            entity_id TEXT NOT NULL, alias TEXT NOT NULL, created_at TEXT NOT NULL, PRIMARY KEY (entity_id, alias))
-            WITHOUT ROWID
-        """,
-        "CREATE INDEX aliases_alias ON aliases (alias)",
-        """
-        CREATE TABLE pending (
-            number INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE, action INTEGER NOT NULL, memory_id TEXT,
-            namespace TEXT NOT NULL, payload TEXT NOT NULL, command BLOB NOT NULL, requested_by TEXT NOT NULL,
-            requested_at TEXT NOT NULL, status TEXT NOT NULL, decided_by TEXT, decided_at TEXT,
-            approvals TEXT NOT NULL)
-        """,
-        "CREATE INDEX pending_status ON pending (status, number)",
-        """
-        CREATE TABLE subscriptions (
-            number INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE, url TEXT NOT NULL, events TEXT NOT NULL,
-            secret_hash BLOB NOT NULL, namespace_filter TEXT, agent_filter TEXT, created_by TEXT NOT NULL,
-            created_at TEXT NOT NULL, last_dispatched_at TEXT, dispatch_count INTEGER NOT NULL,
-            failure_count INTEGER NOT NULL)
-        """,
-        """
-        CREATE TABLE deliveries (
-            number INTEGER PRIMARY KEY, subscription_id TEXT NOT NULL, event TEXT NOT NULL, memory_id TEXT NOT NULL,
-            namespace TEXT NOT NULL, agent_id TEXT, created_at TEXT NOT NULL)
-        """,
-        // `row` is that of the memory. The index tells what changed since, without touching the vectors.
-        """
-        CREATE TABLE vectors (
-            row INTEGER PRIMARY KEY, model TEXT NOT NULL, changed_index INTEGER NOT NULL, vector BLOB NOT NULL)
-        """,
-        "CREATE INDEX vectors_changed ON vectors (changed_index)",
-        "CREATE INDEX memories_version ON memories (version)",
-    ]
 }
 
 /// One column of a row on its way in.
