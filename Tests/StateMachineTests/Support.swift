@@ -103,7 +103,7 @@ func replicatedRows(_ applied: AppliedState, directory: String) throws -> [Strin
         [
             "SELECT * FROM meta", "SELECT * FROM memories ORDER BY row", "SELECT * FROM registers ORDER BY key",
             "SELECT * FROM sessions ORDER BY number", "SELECT * FROM configuration",
-        ] + (tables ? Table.all.map { "SELECT * FROM \($0.name) ORDER BY \($0.key)" } : [])
+        ] + (tables ? Table.ofBaseline.map { "SELECT * FROM \($0.name) ORDER BY \($0.key)" } : [])
     for select in selects {
         var statement: OpaquePointer?
         #expect(sqlite3_prepare_v2(database.handle, select, -1, &statement, nil) == SQLITE_OK)

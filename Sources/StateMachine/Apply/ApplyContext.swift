@@ -8,7 +8,7 @@ final class ApplyContext {
     let statements: ApplyStatements
     var digest: StateDigest
     var meta: Meta
-    var sessions: SessionLedger
+    var keptOutcomes: OutcomeLedger
     /// Rows of small tables, so that what is not used costs no query.
     var standardsCount: Int64 = 0
     var subscriptionsCount: Int64 = 0
@@ -27,7 +27,7 @@ final class ApplyContext {
     var isAnnounced = false
     /// The other store that told of what is being applied.
     var origin: String?
-    /// Of this transaction, for whoever keeps indexes in memory.
+    /// The changes of this transaction wait here for whoever keeps indexes in memory.
     var changes: [RowChange] = []
     /// Written by `finishBatch`, before COMMIT.
     var textChanges = TextIndexChanges()
@@ -48,7 +48,7 @@ final class ApplyContext {
         self.statements = try ApplyStatements(database)
         self.digest = try StateDigest()
         self.meta = try Meta.read(database)
-        self.sessions = try SessionLedger(database, options: options)
+        self.keptOutcomes = try OutcomeLedger(database, options: options)
         self.index = meta.applied.index
         self.logTime = meta.applied.logTimeNanoseconds
         database.schemaVersion = meta.schemaVersion
@@ -76,7 +76,7 @@ final class ApplyContext {
         try Migration.run(to: wanted, from: meta.schemaVersion, in: database)
         let getsChanges = !meta.hasChanges && wanted >= Schema.changesVersion
         meta.schemaVersion = wanted
-        if getsChanges { try mendTables() }
+        if getsChanges { try mendRowsBesideMemories() }
         try digest.migrated(to: wanted)
         try countChanges()
         if getsChanges { try beginRowMigration() }
@@ -127,13 +127,13 @@ final class ApplyContext {
         return outcome
     }
 
-    /// Of the transactions since the last call.
+    /// Hands over the changes of the transactions since the last call.
     func takeChanges() -> [RowChange] {
         defer { changes.removeAll(keepingCapacity: true) }
         return changes
     }
 
-    /// Of the entries applied since the last call.
+    /// Hands over the digests of the entries applied since the last call.
     func takeDigests() -> [RecentDigests.Entry] {
         defer { digests.removeAll(keepingCapacity: true) }
         return digests.suffix(RecentDigests.countMax)
@@ -159,7 +159,7 @@ final class ApplyContext {
         if StoreMutant.passesOverNewCommands, envelope.featureLevel >= FeatureLevel.tables {
             return OutcomeCodec.encode(.none)
         }
-        try expireSessions()
+        try expireOutcomes()
         vectors = database.hasStandIn(for: .vectors) ? nil : envelope.vectors
         caller = envelope.caller
         defer {
@@ -173,12 +173,12 @@ final class ApplyContext {
         if StoreMutant.sessionsIgnoreClient, let dash = idempotency.key.lastIndex(of: "-") {
             idempotency.key = String(idempotency.key[dash...])
         }
-        if let earlier = try session(idempotency.key) {
+        if let earlier = try keptOutcome(idempotency.key) {
             return earlier.requestDigest == idempotency.requestDigest || StoreMutant.sessionsIgnoreClient
                 ? earlier.outcome : OutcomeCodec.encode(.idempotencyMismatch)
         }
         let outcome = OutcomeCodec.encode(try envelope.command.accept(&applier))
-        try keepSession(idempotency, outcome: outcome)
+        try keepOutcome(idempotency, outcome: outcome)
         return outcome
     }
 }

@@ -4,7 +4,7 @@ enum ApplyLimits {
     static let metadataBytesMax = 65_536
     /// What a command may carry: a union of tags beyond it could not be written again.
     static let tagsMax = CommandLimits.tagsMax
-    /// Of one entity, however often it is registered.
+    /// One entity has at most this many aliases, however often it is registered.
     static let aliasesMax = 2 * CommandLimits.aliasesMax
     /// Lines of the report of one import.
     static let importErrorsMax = 1_000

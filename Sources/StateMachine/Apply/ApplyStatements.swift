@@ -1,6 +1,6 @@
 /// The statements of the apply path, prepared once.
 ///
-/// Owns: their texts. Must never: contain one that changes several rows or fires a trigger: SQLite would open a
+/// None of them may change several rows or fire a trigger: SQLite would open a
 /// statement savepoint, which makes FTS5 flush its pending terms (docs/decisions/002-sqlite-c-api.md).
 
 struct ApplyStatements {
@@ -22,11 +22,11 @@ struct ApplyStatements {
     let registerByKey: Statement
     let insertRegister: Statement
     let updateRegister: Statement
-    let sessionByKey: Statement
-    let oldestSession: Statement
-    let insertSession: Statement
-    let restampSession: Statement
-    let deleteSession: Statement
+    let outcomeByKey: Statement
+    let oldestOutcome: Statement
+    let insertOutcome: Statement
+    let restampOutcome: Statement
+    let deleteOutcome: Statement
 
     init(_ database: Database) throws(StoreError) {
         func prepare(_ sql: String) throws(StoreError) -> Statement { try database.statement(sql) }
@@ -70,14 +70,14 @@ struct ApplyStatements {
         registerByKey = try prepare("SELECT version, value FROM registers WHERE key = ?1")
         insertRegister = try prepare("INSERT INTO registers (key, version, value) VALUES (?1, ?2, ?3)")
         updateRegister = try prepare("UPDATE registers SET version = ?2, value = ?3 WHERE key = ?1")
-        sessionByKey = try prepare(
+        outcomeByKey = try prepare(
             "SELECT number, request_digest, logged_at, outcome FROM sessions WHERE key = ?1")
-        oldestSession = try prepare(
+        oldestOutcome = try prepare(
             "SELECT number, logged_at, length(outcome) FROM sessions ORDER BY number LIMIT 1")
-        insertSession = try prepare(
+        insertOutcome = try prepare(
             "INSERT INTO sessions (number, key, request_digest, logged_at, outcome) VALUES (?1, ?2, ?3, ?4, ?5)")
-        restampSession = try prepare("UPDATE sessions SET logged_at = ?2 WHERE number = ?1")
-        deleteSession = try prepare("DELETE FROM sessions WHERE number = ?1")
+        restampOutcome = try prepare("UPDATE sessions SET logged_at = ?2 WHERE number = ?1")
+        deleteOutcome = try prepare("DELETE FROM sessions WHERE number = ?1")
     }
 
     /// Both halves: the first finds through the case-insensitive index, the second decides.

@@ -6,7 +6,7 @@
 /// Bounds of the stream; the same on every node, because they decide what is removed.
 enum ChangeLimits {
     static let countMax: Int64 = 100_000
-    /// Of the memories as they were before.
+    /// The earlier states of memories take at most this many bytes.
     static let beforeBytesMax: Int64 = 64 << 20
     static let ageNanosecondsMax: Int64 = 7 * 86_400 * 1_000_000_000
     /// Removed together, so that most entries remove nothing.
@@ -15,7 +15,7 @@ enum ChangeLimits {
     static let clocksMax: Int64 = 1_000
     static let peersMax = 100
     static let parkedMax: Int64 = 10_000
-    /// Of one subscription.
+    /// One subscription keeps at most this many refused changes.
     static let parkedOfSubscriberMax: Int64 = 1_000
 }
 

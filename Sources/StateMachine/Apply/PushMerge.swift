@@ -3,7 +3,7 @@
 /// What a row has to be later than to come back from the archive.
 struct ArchiveEnd {
     static let columns = "archived_at, updated_at, archive_reason"
-    /// Of what another store archived.
+    /// This reason marks what another store archived.
     static let toldReason = "sync_push"
     static let expiredReason = "ttl_expired"
 

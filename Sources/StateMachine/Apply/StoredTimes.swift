@@ -5,9 +5,9 @@
 /// change the instant that a text names, or touch a text that names none.
 
 extension ApplyContext {
-    /// Those of the tables beside the memories, which have few rows. Nothing is recorded as a change: the rows say what they
+    /// Mends the tables beside the memories, which have few rows. Nothing is recorded as a change: the rows say what they
     /// always said.
-    func mendTables() throws(StoreError) {
+    func mendRowsBesideMemories() throws(StoreError) {
         for (table, columns) in [
             (Table.links, ["created_at", "valid_from", "valid_until"]),
             (.archive, ["created_at", "updated_at", "last_accessed_at", "expires_at", "archived_at"]),

@@ -3,7 +3,7 @@
 
 extension Database {
     func hasStandIn(for table: Table) -> Bool {
-        schemaVersion < BaselineSchema.version && Table.all.contains { $0.number == table.number }
+        schemaVersion < BaselineSchema.version && Table.ofBaseline.contains { $0.number == table.number }
     }
 
     /// Puts an empty stand-in before a `SELECT` for each absent table that it names. Nothing is created, so the file and
@@ -11,7 +11,7 @@ extension Database {
     func withAbsentTablesEmpty(_ sql: String) -> String {
         guard schemaVersion < BaselineSchema.version, sql.hasPrefix("SELECT") else { return sql }
         let words = sql.split { !$0.isLetter && $0 != "_" }
-        let standIns = Table.all.filter { words.contains($0.name[...]) }.map { table in
+        let standIns = Table.ofBaseline.filter { words.contains($0.name[...]) }.map { table in
             let columns = table.columns.map { "NULL AS \($0)" }.joined(separator: ", ")
             return "\(table.name) AS (SELECT \(columns) WHERE 0)"
         }

@@ -1,11 +1,11 @@
-/// A command with what every command carries.
+/// An envelope holds a command and what every command carries.
 public struct CommandEnvelope: Hashable, Sendable {
     /// Proposer's wall clock, nanoseconds since 1970 UTC. The state machine keeps its own time monotonic in log order.
     public var timeNanoseconds: Int64
     /// At most once per key: a second command with the same key changes nothing and returns the first outcome.
     public var idempotency: Idempotency?
     public var command: Command
-    /// Of the texts that the command may write, as far as they were computed before it was proposed.
+    /// These belong to the texts that the command may write, as far as they were computed before it was proposed.
     public var vectors: TextVectors?
     /// Who asks, for the stream of changes; a claim that decides nothing. nil: what the command itself says.
     public var caller: String?

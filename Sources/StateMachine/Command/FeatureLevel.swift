@@ -1,11 +1,11 @@
-/// What builds and clusters can do, as numbers that only grow.
+/// A feature level says what a build or a cluster can do. It only ever grows.
 public enum FeatureLevel {
     /// Every log begins at this level, with memories and registers.
     static let founding: UInt16 = 0
-    /// The tables beside the memories, and the commands about them.
+    /// This is the level of the first release: links, archive, governance, subscriptions and vectors.
     public static let tables: UInt16 = 2
-    /// The stream of changes, peers, who asked for a command, a time that the nodes agree on, and promises kept by apply.
+    /// This level adds the stream of changes, peers, callers, an agreed time, and the promises that apply keeps.
     public static let changes: UInt16 = 3
-    /// Of this build.
+    /// This build follows every level up to this one.
     public static let max: UInt16 = 3
 }

@@ -1,4 +1,4 @@
-/// A link by its key.
+/// A link is named by its two ends and its relation.
 public struct LinkKey: CommandBody {
     public var sourceID: String
     public var targetID: String

@@ -90,7 +90,7 @@ public struct PushReport: Hashable, Sendable {
 
     public init() {}
 
-    /// Of a push that went into the log in several commands; the clock is that of the last.
+    /// Adds up the reports of a push that went into the log in several commands; the clock is that of the last.
     public static func + (left: PushReport, right: PushReport) -> PushReport {
         var sum = right
         for field in fields { sum[keyPath: field] += left[keyPath: field] }

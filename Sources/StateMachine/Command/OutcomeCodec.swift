@@ -101,12 +101,12 @@ public enum OutcomeCodec {
             writer.byte(Kind.idempotencyMismatch.rawValue)
         case .denied, .queued, .refused, .voted, .decided, .promoted, .linked, .counted, .invalidated, .entity,
             .standardSet, .archived, .imported, .pushed, .merged:
-            writeTables(outcome, to: &writer)
+            writeLaterKind(outcome, to: &writer)
         }
     }
 
-    /// The outcomes of feature level 2.
-    private static func writeTables(_ outcome: Outcome, to writer: inout ByteWriter) {
+    /// Writes the outcomes that came with feature levels 2 and 3.
+    private static func writeLaterKind(_ outcome: Outcome, to writer: inout ByteWriter) {
         func begin(_ kind: Kind) { writer.byte(kind.rawValue) }
         switch outcome {
         case .denied(let reason):
@@ -205,7 +205,7 @@ public enum OutcomeCodec {
         case .idTaken: return .idTaken(id: try text("id", from: &reader))
         case .denied, .queued, .refused, .voted, .decided, .promoted, .linked, .counted, .invalidated, .entity,
             .standardSet, .archived, .imported, .pushed, .merged:
-            return try readTables(kind, from: &reader)
+            return try readLaterKind(kind, from: &reader)
         }
     }
 
@@ -227,7 +227,7 @@ public enum OutcomeCodec {
         return stride(from: 0, to: ids.count, by: 2).map { MergedID(id: ids[$0], into: ids[$0 + 1]) }
     }
 
-    private static func readTables(_ kind: Kind, from reader: inout ByteReader) throws(CodecError) -> Outcome {
+    private static func readLaterKind(_ kind: Kind, from reader: inout ByteReader) throws(CodecError) -> Outcome {
         switch kind {
         case .denied: return .denied(reason: try reader.text("reason"))
         case .queued:

@@ -1,4 +1,4 @@
-/// A pending action of another store, with its state there.
+/// A push carries a pending action of another store in this shape, with its state there.
 public struct PushedPending: CommandBody {
     /// What is carried out when it is approved here; its pending id, caller and time are those of the request.
     public var request: GovernedCommand

@@ -1,6 +1,6 @@
 /// What a majority of the nodes' clocks agrees on.
 ///
-/// Owns: the rule. Must never: believe a single clock of several, or read one.
+/// The rule reads no clock itself, and never believes a single clock of several.
 public struct AgreedTime: Hashable, Sendable {
     public struct Answer: Hashable, Sendable {
         public var node: UInt64
@@ -12,7 +12,7 @@ public struct AgreedTime: Hashable, Sendable {
     /// Index of the entry that asked last; 0: nobody asked yet.
     public var round: UInt64 = 0
     public var voters: [UInt64] = []
-    /// Of this round.
+    /// These answers belong to the current round.
     public var answers: [Answer] = []
     /// The time agreed on last, nanoseconds since 1970, and the round it comes from; 0: there was none yet.
     public var nanoseconds: Int64 = 0

@@ -40,7 +40,7 @@ public struct Change: Hashable, Sendable {
     public var agentID: String?
     /// The other store that told of it; nil: it was made here.
     public var origin: String?
-    /// Of the memory, the link's source, the pending action, the entity; or the namespace of a standard.
+    /// This names the memory, the link's source, the pending action, the entity, or the namespace of a standard.
     public var id: String
     /// The memory's namespace, the link's target, the alias, the standard's memory.
     public var other: String?

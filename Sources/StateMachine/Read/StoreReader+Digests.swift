@@ -1,6 +1,6 @@
 /// The content of whole tables as digests, and row by row, for whoever compares nodes.
 ///
-/// Owns: the questions. They read everything, so they are for an operator, never on the way of a request. Must never:
+/// These queries read everything, so they are for an operator and not for the way of a request. They never
 /// give out what a row holds: digests only.
 
 public struct TableDigest: Hashable, Sendable {
@@ -69,7 +69,7 @@ extension StoreReader {
     private var tables: [(table: String, key: String)] {
         let first = ["configuration", "meta", "memories", "registers", "sessions"]
         let names =
-            first + Table.all.filter { !database.hasStandIn(for: $0) }.map(\.name)
+            first + Table.ofBaseline.filter { !database.hasStandIn(for: $0) }.map(\.name)
             + (hasChanges ? Table.ofChanges.map(\.name) : [])
         return names.compactMap { name in Table.keys[name].map { (name, $0) } }
     }

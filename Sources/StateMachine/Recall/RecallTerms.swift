@@ -17,7 +17,7 @@ struct RecallTerms {
     /// Words that are several to the index, such as a date, and are asked for as they stand. To find them takes a walk
     /// through the rows of their parts, common as these may be, so of further ones only the parts are asked for.
     private static let compoundsMax = 8
-    /// Of one such word; the walk takes longer with each.
+    /// One such word has at most this many parts, because the walk takes longer with each.
     private static let partsMax = 16
     /// The same of what is one word to its readers: the index cuts Thai and Hindi at the signs of their vowels.
     private static let piecesMax = 64
@@ -109,7 +109,7 @@ struct RecallTerms {
         return word.dropFirst() == "++" || word.dropFirst() == "#" ? word : nil
     }
 
-    /// Of a text without blanks what the index has of it, and of a word with accents the one without.
+    /// Cuts a text without blanks into the pieces that the index has, and takes the accents off a word.
     private static func pieces(of word: String, _ cutter: WordCutter) -> [String] {
         if ComposedText.isASCII(word) { return [word] }
         let pieces = cutter.pieces(of: word).map { signed($0) ?? withoutPunctuation($0) }

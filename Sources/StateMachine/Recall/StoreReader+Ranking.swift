@@ -69,7 +69,7 @@ extension StoreReader {
         var hits =
             query.ranking == .compat
             ? try verified(try compatCandidates(query, view, now: now), query, now: now).hits
-            : try standardHits(query, view, now: now)
+            : try defaultHits(query, view, now: now)
         if query.reach == .ancestors, let namespace = query.namespace, NamespacePath.isHierarchical(namespace) {
             hits = StoreReader.boosted(hits, from: namespace)
         }

@@ -39,7 +39,7 @@ final class VectorKeeper: @unchecked Sendable {
     private let current: Mutex<RecallIndex?>
     private let trouble = Mutex<String?>(nil)
     private var thread: pthread_t?
-    /// Of the keeper's thread alone.
+    /// Only the keeper's thread uses this.
     private var saveNotBefore = ContinuousClock.now
     private var compactNotBefore = ContinuousClock.now
 
@@ -89,7 +89,7 @@ final class VectorKeeper: @unchecked Sendable {
         guard let argument else { return nil }
         let keeper = Unmanaged<VectorKeeper>.fromOpaque(argument).takeRetainedValue()
         #if canImport(Glibc)
-        // Of this thread alone: requests come first where cores are few.
+        // This lowers the priority of this thread alone: requests come first where cores are few.
         if setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10) != 0 {
             keeper.note("the thread that links vectors could not be made less urgent")
         }

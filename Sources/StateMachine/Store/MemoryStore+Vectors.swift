@@ -1,6 +1,6 @@
 /// The vectors in memory, as others see them; and their file.
 ///
-/// Owns: its name. Must never: put it where a snapshot of another cluster could be read beside it: it lies in the
+/// The file must never be where a snapshot of another cluster could be read beside it: it lies in the
 /// generation, and goes with it.
 
 extension MemoryStore {

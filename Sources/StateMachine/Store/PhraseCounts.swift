@@ -23,7 +23,7 @@ struct PhraseCounts {
     /// Phrases that the word here goes on with, and those that the word after it may.
     private var waiting: [Begun] = []
     private var begun: [Begun] = []
-    /// Of each word, in any of its forms.
+    /// Each word is counted in any of its forms.
     private(set) var occurrences: [Int]
     /// Tokens so far.
     private(set) var length = 0

@@ -12,8 +12,8 @@ struct StateDigest {
         case memoryRemoved = 2
         case memoryTouched = 3
         case registerWritten = 4
-        case sessionWritten = 5
-        case sessionRemoved = 6
+        case outcomeWritten = 5
+        case outcomeRemoved = 6
         case configurationWritten = 7
         case rowWritten = 8
         case rowRemoved = 9
@@ -83,10 +83,10 @@ struct StateDigest {
         try hashIfLarge()
     }
 
-    mutating func sessionWritten(
+    mutating func outcomeWritten(
         number: Int64, _ idempotency: Idempotency, loggedAt: Int64, outcome: [UInt8]
     ) throws(StoreError) {
-        effects.byte(Mark.sessionWritten.rawValue)
+        effects.byte(Mark.outcomeWritten.rawValue)
         effects.signed(number)
         effects.text(idempotency.key)
         effects.blob(idempotency.requestDigest)
@@ -115,8 +115,8 @@ struct StateDigest {
         try hashIfLarge()
     }
 
-    mutating func sessionRemoved(number: Int64) throws(StoreError) {
-        effects.byte(Mark.sessionRemoved.rawValue)
+    mutating func outcomeRemoved(number: Int64) throws(StoreError) {
+        effects.byte(Mark.outcomeRemoved.rawValue)
         effects.signed(number)
         try hashIfLarge()
     }

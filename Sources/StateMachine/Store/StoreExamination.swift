@@ -1,6 +1,6 @@
 /// Looks a whole store over: is it sound, and is it the same as another.
 ///
-/// Owns: the questions. Must never: change a row. It reads every page, so it is for tests and for drills, not for the
+/// The examination changes no row. It reads every page, so it is for tests and for drills, not for the
 /// way of a request.
 
 extension MemoryStore {

@@ -23,7 +23,7 @@ final class WordRank {
     private var words: [Word] = []
     /// Cuts them for the index of words; nil: the former index does that itself.
     private var cutter: WordCutter?
-    /// Of all rows, in words; known from the first row of a query on.
+    /// This is the mean over all rows, in words. It is known from the first row of a query on.
     private var averageLength: Double?
     /// The words as the index cuts them; from the first text that is read.
     private var counts: PhraseCounts?

@@ -13,9 +13,9 @@ struct LetterTable {
         case gap
         /// Shows nothing, or belongs to the letter before it: passed over.
         case hidden
-        /// Of a script that sets blanks between its words.
+        /// It belongs to a script that sets blanks between its words.
         case letter
-        /// Of a script without them, whose words have one character or more: Chinese, Japanese, Korean.
+        /// It belongs to a script without blanks, whose words have one character or more: Chinese, Japanese, Korean.
         case syllable
         /// The same with an alphabet: Thai, Lao, Khmer, Burmese.
         case sound
@@ -33,7 +33,7 @@ struct LetterTable {
     }
 
     private static let blockBits = 8
-    /// Of all tables: most texts have characters of a few blocks, and each takes a moment to make.
+    /// All instances share these: most texts have characters of a few blocks, and each takes a moment to make.
     private static let made = Mutex<[Int: Block]>([:])
     private var blocks: [Block?] = Array(repeating: nil, count: 0x110000 >> blockBits)
 

@@ -109,7 +109,7 @@ final class WordCutter {
     }
 
     /// Whether a line ends there and a text without blanks goes on behind it: mails and documents wrap it inside its words.
-    /// Of an alphabet a single letter at the end of a line would not be found then.
+    /// Alphabets are left out, because a single letter at the end of a line would no longer be found.
     private static func isLineInsideRun(_ text: UnsafeRawBufferPointer, at place: Int) -> Bool {
         var next = place
         if text[next] == 0x0D { next += 1 }

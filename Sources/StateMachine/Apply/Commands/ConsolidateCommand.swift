@@ -7,7 +7,7 @@ public struct ConsolidateCommand: CommandDefinition {
 
     /// Exact ids, each once.
     public var ids: [String]
-    /// Of the new memory.
+    /// The new memory gets this id.
     public var id: String
     public var title: String
     public var summary: String

@@ -70,7 +70,7 @@ extension ApplyContext {
         }
     }
 
-    /// Of the memory that the action is about, where it is now.
+    /// Finds the namespace where the memory that the action is about is now.
     private func namespace(of row: PendingRow) throws(StoreError) -> String {
         guard meta.keepsPromises, !StoreMutant.asksFormerNamespace, let id = row.memoryID else { return row.namespace }
         return try memory(id: id)?.memory.namespace ?? row.namespace

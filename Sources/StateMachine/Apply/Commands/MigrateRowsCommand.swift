@@ -52,7 +52,7 @@ extension ApplyContext {
         return .counted(count)
     }
 
-    /// Of text, taken by one command.
+    /// One command takes at most this many bytes of text.
     private static let textBytesMax = 1 << 20
 
     /// - Returns: bytes of its text.

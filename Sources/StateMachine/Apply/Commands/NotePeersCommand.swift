@@ -144,7 +144,7 @@ extension ApplyContext {
 
 /// How far a subscriber has been told.
 public struct SubscriberNote: CommandBody {
-    /// Of the subscription.
+    /// This is the id of the subscription.
     public var id: String
     /// It needs nothing up to this change any more; nil: as before.
     public var told: Int64?

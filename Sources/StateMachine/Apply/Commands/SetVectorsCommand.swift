@@ -4,7 +4,7 @@ public struct SetVectorsCommand: CommandDefinition {
     static let featureLevel = FeatureLevel.tables
 
     public struct Item: Hashable, Sendable {
-        /// Of the memory.
+        /// This is the id of the memory.
         public var id: String
         public var entry: TextVectors.Entry
         public init(id: String, entry: TextVectors.Entry) {

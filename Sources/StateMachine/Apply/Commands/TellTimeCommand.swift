@@ -38,7 +38,7 @@ extension ApplyContext {
             let earlier = logTime
             logTime = agreedTime.nanoseconds
             // Until now any clock moved the store's time, so nothing is known of anybody's age.
-            try restampSessions(from: isFirst ? .min : earlier)
+            try restampOutcomes(from: isFirst ? .min : earlier)
         }
         try keepAgreedTime()
         return .counted(1)

@@ -60,7 +60,7 @@ extension ApplyContext {
         return .touched(count: count)
     }
 
-    /// Of the bookkeeping only this is a change that others are told.
+    /// A promotion is the only part of the bookkeeping that others are told of.
     private func recordPromotion(
         _ id: String, _ after: inout TouchedColumns, over before: TouchedColumns
     ) throws(StoreError) {

@@ -14,7 +14,7 @@ public struct UpdateCommand: CommandDefinition {
     public var confidence: Double?
     public var expiresAt: String?
     public var metadata: String?
-    /// updated_at.
+    /// This becomes `updated_at`.
     public var at: String
     /// Refuse unless the row has exactly this version.
     public var expectedVersion: UInt64?

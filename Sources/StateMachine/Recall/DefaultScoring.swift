@@ -2,7 +2,7 @@
 ///
 /// Owns: the blend and the neighbours' share, free of the database. Must never: look at what use changes: access counts,
 /// expiry, tier.
-struct StandardScoring {
+struct DefaultScoring {
     /// The text rank that counts in full; 0 without words.
     var fullRank: Double
     var view: RecallView
@@ -29,7 +29,7 @@ struct StandardScoring {
         return pool.values.sorted(by: Self.isBefore)
     }
 
-    /// Of equals the newer one, as among the rows that a common word leaves.
+    /// The newer of two equals comes first, as among the rows that a common word leaves.
     static func isBefore(_ left: RecallCandidate, _ right: RecallCandidate) -> Bool {
         left.score == right.score ? left.row > right.row : left.score > right.score
     }

@@ -1,4 +1,4 @@
-/// The only way to write the tables of feature level 2.
+/// Every `Table` is written through these functions.
 ///
 /// Owns: that every change of a row goes into the digest, one statement a row. Must never: change several rows by one
 /// statement (docs/decisions/002-sqlite-c-api.md).

@@ -3,7 +3,7 @@
 /// Owns: which outcomes are kept. Must never: expire by a wall clock, or do unbounded work for one command.
 
 /// Totals of the `sessions` table, kept in memory so that a command without a key costs no query.
-struct SessionLedger {
+struct OutcomeLedger {
     struct Oldest: Hashable {
         var number: Int64
         var loggedAt: Int64
@@ -23,7 +23,7 @@ struct SessionLedger {
         rowsMax = options.sessionRowsMax
         bytesMax = options.sessionBytesMax
         oldest = nil
-        oldest = try SessionLedger.oldest(
+        oldest = try OutcomeLedger.oldest(
             try database.statement("SELECT number, logged_at, length(outcome) FROM sessions ORDER BY number LIMIT 1"))
     }
 
@@ -42,7 +42,7 @@ struct SessionLedger {
     var isTooLarge: Bool { rows > rowsMax || outcomeBytes > bytesMax }
 }
 
-struct Session {
+struct KeptOutcome {
     var number: Int64
     var requestDigest: [UInt8]
     var outcome: [UInt8]
@@ -52,13 +52,13 @@ extension ApplyContext {
     /// More than one per command, so that the table shrinks; few enough that no command is slow.
     private static let expiredPerCommandMax = 16
 
-    func expireSessions() throws(StoreError) {
+    func expireOutcomes() throws(StoreError) {
         guard knowsAges else { return }
         var removed = 0
-        while let oldest = sessions.oldest, removed < ApplyContext.expiredPerCommandMax,
-            sessions.isExpired(loggedAt: oldest.loggedAt, now: logTime)
+        while let oldest = keptOutcomes.oldest, removed < ApplyContext.expiredPerCommandMax,
+            keptOutcomes.isExpired(loggedAt: oldest.loggedAt, now: logTime)
         {
-            try removeSession(number: oldest.number, outcomeBytes: oldest.outcomeBytes)
+            try removeOutcome(number: oldest.number, outcomeBytes: oldest.outcomeBytes)
             removed += 1
         }
     }
@@ -67,42 +67,42 @@ extension ApplyContext {
     private var knowsAges: Bool { !meta.keepsPromises || agreedTime.agreedRound > 0 }
 
     /// The kept outcome; one that is past its time counts as absent even if not removed yet.
-    func session(_ key: String) throws(StoreError) -> Session? {
-        let found: Session
+    func keptOutcome(_ key: String) throws(StoreError) -> KeptOutcome? {
+        let found: KeptOutcome
         let expired: Bool
         do {
-            let statement = statements.sessionByKey
+            let statement = statements.outcomeByKey
             defer { statement.reset() }
             try statement.bind(1, key)
             guard try statement.step() else { return nil }
-            found = Session(
+            found = KeptOutcome(
                 number: statement.int64(0), requestDigest: statement.blob(1), outcome: statement.blob(3))
-            expired = knowsAges && sessions.isExpired(loggedAt: statement.int64(2), now: logTime)
+            expired = knowsAges && keptOutcomes.isExpired(loggedAt: statement.int64(2), now: logTime)
         }
         guard expired else { return found }
-        try removeSession(number: found.number, outcomeBytes: Int64(found.outcome.count))
+        try removeOutcome(number: found.number, outcomeBytes: Int64(found.outcome.count))
         return nil
     }
 
-    func keepSession(_ idempotency: Idempotency, outcome: [UInt8]) throws(StoreError) {
+    func keepOutcome(_ idempotency: Idempotency, outcome: [UInt8]) throws(StoreError) {
         let number = Int64(bitPattern: index)
-        let statement = statements.insertSession
+        let statement = statements.insertOutcome
         try statement.bind(1, number)
         try statement.bind(2, idempotency.key)
         try statement.bind(3, idempotency.requestDigest)
         try statement.bind(4, logTime)
         try statement.bind(5, outcome)
         try statement.run()
-        try digest.sessionWritten(number: number, idempotency, loggedAt: logTime, outcome: outcome)
-        sessions.rows += 1
-        sessions.outcomeBytes += Int64(outcome.count)
-        if sessions.oldest == nil {
-            sessions.oldest = SessionLedger.Oldest(
+        try digest.outcomeWritten(number: number, idempotency, loggedAt: logTime, outcome: outcome)
+        keptOutcomes.rows += 1
+        keptOutcomes.outcomeBytes += Int64(outcome.count)
+        if keptOutcomes.oldest == nil {
+            keptOutcomes.oldest = OutcomeLedger.Oldest(
                 number: number, loggedAt: logTime, outcomeBytes: Int64(outcome.count))
         }
         // One outcome is far smaller than the whole allowance, so this is one or a few rows.
-        while sessions.isTooLarge, let oldest = sessions.oldest {
-            try removeSession(number: oldest.number, outcomeBytes: oldest.outcomeBytes)
+        while keptOutcomes.isTooLarge, let oldest = keptOutcomes.oldest {
+            try removeOutcome(number: oldest.number, outcomeBytes: oldest.outcomeBytes)
         }
     }
 
@@ -114,7 +114,7 @@ extension ApplyContext {
     /// ahead by a wrong clock, and came back. What was kept meanwhile is as young as the new time, and must not be
     /// forgotten as old.
     /// - Parameter earlier: the store's time before.
-    func restampSessions(from earlier: Int64) throws(StoreError) {
+    func restampOutcomes(from earlier: Int64) throws(StoreError) {
         guard Timestamp.difference(logTime, earlier).magnitude > Self.leapNanoseconds.magnitude else { return }
         var last: Int64 = .min
         while true {
@@ -130,27 +130,27 @@ extension ApplyContext {
                     outcome: statement.blob(3)
                 )
             }
-            for session in page {
-                try statements.restampSession.bind(1, session.number)
-                try statements.restampSession.bind(2, logTime)
-                try statements.restampSession.run()
-                try digest.sessionWritten(
-                    number: session.number, session.request, loggedAt: logTime, outcome: session.outcome)
+            for kept in page {
+                try statements.restampOutcome.bind(1, kept.number)
+                try statements.restampOutcome.bind(2, logTime)
+                try statements.restampOutcome.run()
+                try digest.outcomeWritten(
+                    number: kept.number, kept.request, loggedAt: logTime, outcome: kept.outcome)
             }
             guard let end = page.last?.number, page.count == Self.restampedTogether else { break }
             last = end
         }
-        sessions.oldest = try SessionLedger.oldest(statements.oldestSession)
+        keptOutcomes.oldest = try OutcomeLedger.oldest(statements.oldestOutcome)
     }
 
-    private func removeSession(number: Int64, outcomeBytes: Int64) throws(StoreError) {
-        try statements.deleteSession.bind(1, number)
-        try statements.deleteSession.run()
-        try digest.sessionRemoved(number: number)
-        sessions.rows -= 1
-        sessions.outcomeBytes -= outcomeBytes
-        if sessions.oldest?.number == number {
-            sessions.oldest = try SessionLedger.oldest(statements.oldestSession)
+    private func removeOutcome(number: Int64, outcomeBytes: Int64) throws(StoreError) {
+        try statements.deleteOutcome.bind(1, number)
+        try statements.deleteOutcome.run()
+        try digest.outcomeRemoved(number: number)
+        keptOutcomes.rows -= 1
+        keptOutcomes.outcomeBytes -= outcomeBytes
+        if keptOutcomes.oldest?.number == number {
+            keptOutcomes.oldest = try OutcomeLedger.oldest(statements.oldestOutcome)
         }
     }
 }

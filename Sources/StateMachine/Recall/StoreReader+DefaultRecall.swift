@@ -13,7 +13,7 @@ import Darwin
 
 extension StoreReader {
     enum Weights {
-        /// Of the cosine; the rest is for the words.
+        /// The cosine has this share; the rest is for the words.
         static let meaning = 0.5
         /// Words count in full from this part of what a row with every word of the question would have. Below it the best
         /// match by words is no good match, and is not to look like one.
@@ -22,14 +22,14 @@ extension StoreReader {
         static let rankMin = 0.25
         /// What a word that stands nowhere adds to what every word would give: it may be misspelt.
         static let unknownWord = 0.5
-        /// Of a neighbour's own score: for what follows a good match, and for what comes before it.
+        /// What follows a good match, and what comes before it, get these shares of its score.
         static let following = 0.2
         static let preceding = 0.05
-        /// Of that, for the one behind the neighbour.
+        /// The row behind the neighbour gets this part of that share.
         static let distant = 0.4
         /// Cosines below are as good as none.
         static let cosineMin = 0.15
-        /// Of a word that stands in half of all rows or more: a row that has it is still better than one that has none.
+        /// A word in half of all rows or more weighs this much, so that a row with it still beats one without.
         static let commonWord = 1e-6
     }
     enum Bounds {
@@ -52,11 +52,11 @@ extension StoreReader {
     }
 
     /// Filters in memory may let rows pass that SQL does not: then there are more candidates, until enough is found.
-    func standardHits(_ query: RecallQuery, _ view: RecallView, now: String) throws(StoreError) -> [RecallHit] {
+    func defaultHits(_ query: RecallQuery, _ view: RecallView, now: String) throws(StoreError) -> [RecallHit] {
         var pool = max(Bounds.pool, 3 * query.limit)
         var isFirst = true
         while true {
-            let candidates = try standardCandidates(query, view, pool: pool, rareWordsSuffice: isFirst, now: now)
+            let candidates = try defaultCandidates(query, view, pool: pool, rareWordsSuffice: isFirst, now: now)
             let found = try verified(candidates, query, now: now)
             let isFull = found.hits.count >= Int(StoreReader.limit(query.limit))
             if found.refused == 0 || isFull || pool >= Bounds.poolEnough { return found.hits }
@@ -65,7 +65,7 @@ extension StoreReader {
         }
     }
 
-    private func standardCandidates(
+    private func defaultCandidates(
         _ query: RecallQuery, _ view: RecallView, pool wanted: Int, rareWordsSuffice: Bool, now: String
     ) throws(StoreError) -> [RecallCandidate] {
         let filter = RowFilter(query, now: now, directory: view.directory)
@@ -82,7 +82,7 @@ extension StoreReader {
         for hit in nearest ?? [] {
             pool[hit.row, default: RecallCandidate(row: hit.row, score: 0)].parts.cosine = Double(hit.cosine)
         }
-        let scoring = StandardScoring(
+        let scoring = DefaultScoring(
             fullRank: max(words.ranks.values.max() ?? 0, Weights.goodMatch * words.everyWord, Weights.rankMin),
             view: view, filter: filter, query: query)
         return scoring.ranked(pool)
@@ -119,7 +119,7 @@ extension StoreReader {
         return scores
     }
 
-    /// Of the rows that pass and have any of the words, the best: among the newest ones where there are very many.
+    /// Finds the best rows that pass and have any of the words, among the newest ones where there are very many.
     private func ranks(
         _ words: [CountedTerm], _ view: RecallView, _ filter: RowFilter, wanted: Int
     ) throws(StoreError) -> [Int64: Double] {
@@ -145,7 +145,7 @@ extension StoreReader {
         }
     }
 
-    /// Of these rows, the first first, as long as the bound allows; of those without any of the words nothing.
+    /// Ranks these rows in order, as long as the bound allows. A row without any of the words gets no rank.
     private func textRanks(_ words: [CountedTerm], of rows: [Int64]) throws(StoreError) -> [Int64: Double] {
         let statement = try database.statement("SELECT word_rank(memories_fts) FROM memories_fts WHERE rowid = ?1")
         return try database.wordRank.with(words.map(\.ranked), cutter) { () throws(StoreError) in

@@ -59,7 +59,7 @@ struct Table: Sendable {
 
     static let vectors = Table(8, "vectors", key: ["row"], ["model", "changed_index", "vector"])
 
-    static let all = [links, archive, standards, aliases, pending, subscriptions, deliveries, vectors]
+    static let ofBaseline = [links, archive, standards, aliases, pending, subscriptions, deliveries, vectors]
 
     /// The columns of its key, as SQL orders by them.
     var key: String { columns.prefix(keyCount).joined(separator: ", ") }
@@ -69,7 +69,7 @@ struct Table: Sendable {
         var keys = [
             "meta": "one", "configuration": "one", "memories": "row", "registers": "key", "sessions": "number",
         ]
-        for table in all + ofChanges { keys[table.name] = table.key }
+        for table in ofBaseline + ofChanges { keys[table.name] = table.key }
         return keys
     }()
 }
