@@ -48,6 +48,7 @@ lint: ## check the format of every Swift file, and the rules of the house
 	swift format lint --strict --recursive --configuration .swift-format Sources Tests jepsen-like bench Package.swift
 	@scripts/tidy --self-test
 	@scripts/tidy
+	@scripts/mutants check
 	@command -v python3 > /dev/null || scripts/packages debian python3
 	@scripts/catalogue
 
@@ -108,7 +109,7 @@ explore: setup ## drive the consensus core through every interleaving of small c
 
 mutants: setup ## inject one bug at a time and see that it is caught; MUTANT_ARGUMENTS='--trials 20' for the full table
 	@scripts/packages fetch
-	MNEME_MUTANTS=1 scripts/swift build -c release --product mneme-sim --scratch-path .build-mutants
+	scripts/mutants build mneme-sim
 	@.build-mutants/release/mneme-sim mutants $(MUTANT_ARGUMENTS)
 
 fuzz: setup ## a million hostile inputs to the decoders, to the full-text queries and to the HTTP routes
@@ -117,7 +118,7 @@ fuzz: setup ## a million hostile inputs to the decoders, to the full-text querie
 	@.build/release/mneme-fuzz $(ARGUMENTS)
 
 mutants-real: harness ## real nodes with one bug after another, which the harness has to find from outside
-	MNEME_MUTANTS=1 scripts/swift build -c release --product mneme --scratch-path .build-mutants
+	scripts/mutants build mneme
 	@.build/release/mneme-jepsen mutants --mneme .build-mutants/release/mneme $(ARGUMENTS)
 
 membership: build ## change all of a cluster of five under load, and check every write and read
