@@ -4,9 +4,8 @@ import PackageDescription
 // Floors point downward only: mneme → Server, Operations → Raft, StateMachine, Client → RaftCore, JSON → C targets.
 // RaftCore is a target of its own so that the compiler keeps it pure: it can import nothing that does I/O.
 
-/// `MNEME_MUTANTS=1` compiles in the bugs of `Sources/Raft/Core/Mutant.swift` and
-/// `Sources/StateMachine/Store/StoreMutant.swift` and the points of `Sources/Failpoint`, for `make mutants` and
-/// `make mutants-real` alone, which build into a directory of their own.
+/// `MNEME_MUTANTS=1` compiles in the points of `Sources/Failpoint` and the commands that choose an injected bug.
+/// `scripts/mutants build` sets it for its patched copy of the tree; the tree itself has no bugs to choose from.
 let mutants: [SwiftSetting] = Context.environment["MNEME_MUTANTS"] == nil ? [] : [.define("MUTANTS")]
 
 let package = Package(
@@ -43,13 +42,12 @@ let package = Package(
         .target(name: "JSON"),
         // Times and texts as people type and save them; for every surface and for files.
         .target(name: "Intake"),
-        .target(name: "RaftCore", path: "Sources/Raft/Core", swiftSettings: mutants),
+        .target(name: "RaftCore", path: "Sources/Raft/Core"),
         .target(
             name: "Raft",
             dependencies: ["RaftCore", "CLZ4", "CChecksum", "Failpoint"],
             path: "Sources/Raft",
-            exclude: ["Core", "TCP"],
-            swiftSettings: mutants),
+            exclude: ["Core", "TCP"]),
         .target(
             name: "RaftTCP",
             dependencies: [
@@ -164,8 +162,7 @@ let package = Package(
             name: "Simulator",
             dependencies: ["Raft", "RaftCore", "Checkers"],
             path: "jepsen-like/Simulator",
-            exclude: ["Store"],
-            swiftSettings: mutants),
+            exclude: ["Store"]),
         // The product's SQLite store on the simulator's disk.
         .target(
             name: "StoreSimulation",

@@ -1,6 +1,7 @@
-/// In a test build, the bug that this process is to have: `MNEME_MUTANT=M12`.
+/// In a test build, `MNEME_MUTANT=M12` chooses the bug that this process is to have.
 ///
-/// Owns: reading that variable. Without the build flag `MUTANTS` there is nothing here, and the variable means nothing.
+/// The lists of bugs exist only in the copy that `scripts/mutants build` makes. In any other build there is nothing here,
+/// and the variable means nothing.
 #if MUTANTS
 import Foundation
 import Operations

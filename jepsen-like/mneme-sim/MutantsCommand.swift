@@ -10,7 +10,7 @@ struct MutantsCommand: ParsableCommand {
         commandName: "mutants", abstract: "Inject one bug at a time and see that it is caught.",
         discussion: """
             Needs a build with the bugs compiled in: make mutants, or
-            MNEME_MUTANTS=1 swift build -c release --product mneme-sim --scratch-path .build-mutants
+            scripts/mutants build mneme-sim
 
             A trial runs seeds of its own until a run fails for a reason that names what the mutant breaks. The budget is
             in simulated time summed over seeds: A 10 min, B 2 h, C 20 h; a scenario must fail at once. Afterwards the
@@ -59,8 +59,7 @@ struct MutantsCommand: ParsableCommand {
         guard try campaign.run(controlHoursMin: withoutControl ? nil : controlHours) else { throw ExitCode(1) }
         #else
         throw ValidationError(
-            "this build has no mutants; make one that has: "
-                + "MNEME_MUTANTS=1 swift build -c release --product mneme-sim --scratch-path .build-mutants")
+            "this build has no mutants; make one that has: scripts/mutants build mneme-sim")
         #endif
     }
 

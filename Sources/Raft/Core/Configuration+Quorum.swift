@@ -12,14 +12,14 @@ extension Configuration {
     /// voters as well.
     public func hasQuorum(of predicate: (NodeID) -> Bool) -> Bool {
         guard !isNone, Configuration.hasMajority(of: voters, predicate) else { return false }
-        return outgoing.isEmpty || Mutant.jointNeedsOnlyIncoming || Configuration.hasMajority(of: outgoing, predicate)
+        return outgoing.isEmpty || Configuration.hasMajority(of: outgoing, predicate)
     }
 
     /// The highest index that a quorum has reached, given how far each voter is. Nobody but voters is asked (bug 15).
     public func quorumIndex(matchOf: (NodeID) -> LogIndex) -> LogIndex {
         guard !isNone else { return .zero }
         let incoming = Configuration.majorityIndex(of: voters, matchOf)
-        guard !outgoing.isEmpty, !Mutant.jointNeedsOnlyIncoming else { return incoming }
+        guard !outgoing.isEmpty else { return incoming }
         return min(incoming, Configuration.majorityIndex(of: outgoing, matchOf))
     }
 

@@ -86,15 +86,12 @@ extension RaftCore {
     /// Tells the node around that it has to stop. The message that showed it has no other effect.
     mutating func contradict(_ finding: Contradiction.Finding, shownBy peer: NodeID) {
         ignoredMessages += 1
-        if let contradiction = contradiction(finding, shownBy: peer) { outbox.append(.contradiction(contradiction)) }
+        outbox.append(.contradiction(contradiction(finding, shownBy: peer)))
     }
 
-    /// `finding` with what this core knows; nil while an injected bug is to be found from outside.
-    public func contradiction(_ finding: Contradiction.Finding, shownBy peer: NodeID) -> Contradiction? {
-        #if MUTANTS
-        guard Mutant.assertionsAreOn, !Mutant.passesOverProof else { return nil }
-        #endif
-        return Contradiction(finding: finding, peer: peer, term: term, commit: commit, last: log.last)
+    /// Adds what this core knows to `finding`.
+    public func contradiction(_ finding: Contradiction.Finding, shownBy peer: NodeID) -> Contradiction {
+        Contradiction(finding: finding, peer: peer, term: term, commit: commit, last: log.last)
     }
 
     /// Whether the entry at `position` of the current leader is another one than what is committed here. A leader has

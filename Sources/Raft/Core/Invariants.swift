@@ -55,9 +55,6 @@ public enum Invariant: Int, CaseIterable, Sendable {
     public static func require(
         _ invariant: Invariant, _ condition: @autoclosure () -> Bool, _ detail: @autoclosure () -> String
     ) {
-        #if MUTANTS
-        guard Mutant.assertionsAreOn else { return }
-        #endif
         guard condition() else { broken(invariant, detail()) }
     }
 

@@ -17,7 +17,7 @@ extension RaftCore {
             // Nobody to ask; and nobody to wait for, but a leader that was removed and is about to hand over.
             if role == .follower && (leader == nil || isDue) { campaign(isTransfer: false) }
         } else if isDue && !keepsPromise {
-            if options.preVote && !Mutant.skipsPreVote { preCampaign() } else { campaign(isTransfer: false) }
+            if options.preVote { preCampaign() } else { campaign(isTransfer: false) }
         }
     }
 
@@ -35,12 +35,12 @@ extension RaftCore {
         for place in peers.indices { tickPeer(at: place) }
         if quorumElapsedTicks >= options.electionTimeoutTicks {
             quorumElapsedTicks = 0
-            if !hasActiveQuorum() && options.checkQuorum && !Mutant.skipsCheckQuorum {
+            if !hasActiveQuorum() && options.checkQuorum {
                 becomeFollower(term: term, leader: nil)
                 return
             }
         }
-        if diskHangs && !isSoleVoter && !Mutant.leadsWithHangingDisk {
+        if diskHangs && !isSoleVoter {
             becomeFollower(term: term, leader: nil)
             return
         }
@@ -78,10 +78,6 @@ extension RaftCore {
             hardState.term = newTerm
             hardState.vote = nil
             held.removeAll()
-            stageHardState()
-        }
-        if Mutant.clearsVoteOnStepDown && roleChanged && !termChanged {
-            hardState.vote = nil
             stageHardState()
         }
         if role == .leader {
@@ -168,7 +164,7 @@ extension RaftCore {
         lastIndexBefore = log.lastIndex
         lastIndexLately = log.lastIndex
         // Nothing of earlier terms is committed by counting, and no read is served, until this entry is (§6.4).
-        if !Mutant.skipsNoop { appendAsLeader(kind: .noop, proposal: .none, payload: []) }
+        appendAsLeader(kind: .noop, proposal: .none, payload: [])
     }
 
     // MARK: Pre-votes
@@ -213,20 +209,20 @@ extension RaftCore {
 
     /// A vote may go only to a log that cannot lack what is committed (paper §5.4.1).
     private func isUpToDate(_ last: LogPosition) -> Bool {
-        Mutant.votesForShorterLogs || last.isAtLeastAsUpToDate(as: log.last)
+        last.isAtLeastAsUpToDate(as: log.last)
     }
 
     /// Paper figure 2, RequestVote. Granting twice to the same candidate is right: its reply was lost (bug 8).
     mutating func receiveVoteRequest(_ message: Message, _ request: VoteRequest) {
         let free =
-            Mutant.votesTwice || hardState.vote == message.from
+            hardState.vote == message.from
             || (hardState.vote == nil && leader == nil && mayVote(for: request)
                 && (request.isTransfer || !keepsPromise))
         let grant = free && isUpToDate(request.last)
         if grant {
             isFresh = false
             electionElapsedTicks = 0
-            if hardState.vote == nil || Mutant.votesTwice {
+            if hardState.vote == nil {
                 hardState.vote = message.from
                 stageHardState()
             }
@@ -255,12 +251,11 @@ extension RaftCore {
     }
 
     private mutating func record(_ node: NodeID, in list: WritableKeyPath<RaftCore, [NodeID]>) {
-        guard Mutant.countsVotesTwice || (!granted.contains(node) && !refused.contains(node)) else { return }
+        guard !granted.contains(node) && !refused.contains(node) else { return }
         self[keyPath: list].append(node)
     }
 
     private func outcome() -> VoteOutcome {
-        if Mutant.countsVotesTwice && granted.count > configuration.voters.count / 2 { return .won }
         let outcome = configuration.tally(granted: { granted.contains($0) }, refused: { refused.contains($0) })
         return outcome == .won && !isWonByKnownDirectories ? .pending : outcome
     }

@@ -35,7 +35,7 @@ extension RaftCore {
         let previous =
             skipped == 0
             ? request.previous : skipped > request.entries.count ? end : request.entries[skipped - 1].position
-        if let own = committedEntry(differingFrom: previous), !Mutant.ignoresPreviousTerm {
+        if let own = committedEntry(differingFrom: previous) {
             contradict(.committedDiffers(own: own, leaders: previous), shownBy: message.from)
             return
         }
@@ -43,7 +43,7 @@ extension RaftCore {
             acknowledge(through: commit, mayStaySilent: false)
             return
         }
-        guard log.matches(previous) || (Mutant.ignoresPreviousTerm && previous.index <= log.lastIndex) else {
+        guard log.matches(previous) else {
             if !refusedForSpace || previous.index <= log.lastIndex { sendConflict(rejected: previous.index) }
             // Otherwise the gap is our own doing, for lack of space: `askForRefusedEntries` speaks when there is some.
             return
@@ -57,7 +57,7 @@ extension RaftCore {
             return
         }
         verified = max(verified, taken.through)
-        raiseCommit(to: min(request.commit, Mutant.commitsUnclamped ? log.lastIndex : taken.through))
+        raiseCommit(to: min(request.commit, taken.through))
         // Answering when there was no room at all would only have the leader send it all again at once (bug 72).
         if taken.hadNoRoom { return }
         // A mere commit notice needs no answer when everything in question was acknowledged before.
@@ -95,17 +95,14 @@ extension RaftCore {
         while place < entries.count && log.matches(entries[place].position) { place += 1 }
         guard place < entries.count else {
             let end = entries.last?.index ?? previous.index
-            if Mutant.truncatesAlways && end < log.lastIndex { truncateLog(from: end.next) }
             return TakenIn(through: end)
         }
         let first = entries[place].index
         let end = endOfAcceptance(entries, from: place, leaderCommit: leaderCommit)
         guard end > place else { return TakenIn(through: first.previous, hadNoRoom: true) }
         guard RaftCore.configurationsAreReadable(entries[place..<end]) else { return nil }
-        let stale = Mutant.keepsStaleTail && first <= log.lastIndex ? log.entries(from: first) : []
         if first <= log.lastIndex { truncateLog(from: first) }
         for entry in entries[place..<end] { appendToLog(entry) }
-        for entry in stale where entry.index == log.lastIndex.next { appendToLog(entry) }
         return TakenIn(through: entries[end - 1].index)
     }
 
@@ -156,7 +153,7 @@ extension RaftCore {
 
     /// Answers now if everything up to `through` is durable; otherwise `acknowledgeDurable` will.
     private mutating func acknowledge(through: LogIndex, mayStaySilent: Bool) {
-        guard durableIndex >= through || Mutant.acknowledgesBeforeSync else { return }
+        guard durableIndex >= through else { return }
         if mayStaySilent && acknowledged >= through { return }
         sendMatched()
     }
@@ -169,7 +166,7 @@ extension RaftCore {
 
     private mutating func sendMatched() {
         guard let leader else { return }
-        let index = Mutant.acknowledgesBeforeSync ? verified : min(verified, durableIndex)
+        let index = min(verified, durableIndex)
         acknowledged = max(acknowledged, index)
         send(to: leader, .appendReply(AppendReply(result: .matched(index))))
     }

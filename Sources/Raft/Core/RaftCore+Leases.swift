@@ -103,7 +103,7 @@ extension RaftCore {
         var place = lease.rounds.count - 1
         while place >= 0 && !isPromised(round: lease.rounds[place].round) { place -= 1 }
         guard place >= 0 else { return }
-        let sent = Mutant.stretchesLease ? lease.nowNanoseconds : lease.rounds[place].sentNanoseconds
+        let sent = lease.rounds[place].sentNanoseconds
         lease.startNanoseconds = max(lease.startNanoseconds ?? 0, sent)
         lease.rounds.removeSubrange(0...place)
     }

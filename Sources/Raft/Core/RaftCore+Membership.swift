@@ -27,7 +27,7 @@ extension RaftCore {
 
     /// Takes the newest configuration of the history into force, wherever it came from.
     mutating func configurationChanged() {
-        configuration = (Mutant.configuresAtCommit ? history.committed : history.newest).configuration
+        configuration = history.newest.configuration
         configurationIsNews = true
         refreshStanding()
         switch role {
@@ -41,12 +41,11 @@ extension RaftCore {
     /// What the configurations say about this node; kept, because it is asked at every tick and step.
     mutating func refreshStanding() {
         standing.isVoter = configuration.isVoter(nodeID)
-        standing.mayLead = standing.isVoter || Mutant.removedNodesCampaign || history.isVoterSinceCommitted(nodeID)
-        standing.isRemoved =
-            (standing.wasTold || history.committed.configuration.wasRemoved(nodeID)) && !Mutant.removedNodesCampaign
+        standing.mayLead = standing.isVoter || history.isVoterSinceCommitted(nodeID)
+        standing.isRemoved = standing.wasTold || history.committed.configuration.wasRemoved(nodeID)
         standing.hasLowerPriority = configuration.priority(of: nodeID) < configuration.priorityMax
         let bound = configuration.incarnation(of: nodeID) ?? 0
-        standing.isDisplaced = bound != 0 && bound != options.incarnation && !Mutant.listensToLostDirectories
+        standing.isDisplaced = bound != 0 && bound != options.incarnation
     }
 
     /// This node was removed while it was away, and missed the entry that says so: who has that entry committed told it.
@@ -80,7 +79,7 @@ extension RaftCore {
     /// this one.)
     var isChangeAllowed: Bool {
         let isBarred = !ownTermIsCommitted || history.newestIndex > commit
-        return !configuration.isJoint && transfer == nil && (!isBarred || Mutant.changesWithoutBarrier)
+        return !configuration.isJoint && transfer == nil && !isBarred
     }
 
     /// Turns a proposed change into the entry of the configuration it leads to; the reason if it cannot be done now.
@@ -129,9 +128,7 @@ extension RaftCore {
     /// The same code does it for L1, which merely never changed.
     mutating func advanceMembership() {
         let isSettled = history.newestIndex <= commit && ownTermIsCommitted
-        guard configuration.isJoint || !standing.isVoter, transfer == nil,
-            isSettled || (Mutant.leavesJointEarly && configuration.isJoint)
-        else { return }
+        guard configuration.isJoint || !standing.isVoter, transfer == nil, isSettled else { return }
         if configuration.isJoint {
             appendConfiguration(configuration.leavingJoint(), proposal: .none)
         } else if !startTransfer(to: nil) {

@@ -116,13 +116,12 @@ extension RaftCore {
         let bound =
             configuration.incarnation(of: message.from)
             ?? history.committed.configuration.incarnation(of: message.from) ?? 0
-        return bound != 0 && bound != message.incarnation && !Mutant.listensToLostDirectories
+        return bound != 0 && bound != message.incarnation
     }
 
     /// By a committed configuration, so that nothing brings the node back: ids are not used twice.
     private func wasRemoved(_ node: NodeID) -> Bool {
         !configuration.isMember(node) && history.committed.configuration.wasRemoved(node)
-            && !Mutant.removedNodesCampaign
     }
 
     /// A removed leader goes on until it has handed over; and a leader hears from a departing peer whether it knows.
@@ -215,7 +214,7 @@ extension RaftCore {
     }
 
     mutating func emit(_ message: Message) {
-        if isTermDurable || Mutant.votesBeforeSync {
+        if isTermDurable {
             outbox.append(.send(message))
         } else {
             hold(message)

@@ -65,7 +65,7 @@ extension RaftCore {
     /// under the same id is a stranger, whose disk need not hold what the first acknowledged (catalogue bug 9).
     mutating func hearPeer(at place: Int, _ message: Message) -> Bool {
         if peers[place].incarnation == 0 { peers[place].incarnation = message.incarnation }
-        guard peers[place].incarnation == message.incarnation || Mutant.listensToLostDirectories else {
+        guard peers[place].incarnation == message.incarnation else {
             ignoredMessages += 1
             return false
         }

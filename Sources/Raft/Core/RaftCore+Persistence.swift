@@ -52,7 +52,7 @@ extension RaftCore {
     mutating func truncateLog(from: LogIndex) {
         Invariant.require(.committedNeverTruncated, from > commit, "cut from \(from), commit is \(commit)")
         log.truncate(from: from)
-        if !Mutant.truncationKeepsConfiguration && history.truncate(from: from) { configurationChanged() }
+        if history.truncate(from: from) { configurationChanged() }
         forgetDurability(after: from.previous)
         if let first = staged.firstEntry {
             // Entries of this very step were never handed to storage: nothing to cut for them.
@@ -74,7 +74,6 @@ extension RaftCore {
 
     private mutating func forgetDurability(after index: LogIndex) {
         durableIndex = min(durableIndex, index)
-        if Mutant.countsReplacedWrites { return }
         for place in pendingWrites.indices where pendingWrites[place].lastIndex > index {
             pendingWrites[place].lastIndex = index
         }
@@ -88,7 +87,7 @@ extension RaftCore {
         if staged.hardStateChanged || hardState.commit < commit {
             // The commit hint rides along; it never causes a write of its own.
             hardState.commit = commit
-            newHardState = Mutant.forgetsTerm && entries.isEmpty ? nil : hardState
+            newHardState = hardState
         }
         let request = PersistRequest(
             sequence: nextSequence, hardState: newHardState, truncateFrom: staged.truncateFrom,

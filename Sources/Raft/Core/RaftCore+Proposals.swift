@@ -25,7 +25,6 @@ extension RaftCore {
     }
 
     private mutating func markSeen(_ id: ProposalID) -> Bool {
-        if Mutant.takesForwardsTwice { return true }
         for place in seenProposals.indices where seenProposals[place].origin == id.origin {
             return seenProposals[place].insert(id.nonce)
         }

@@ -52,8 +52,6 @@ extension RaftCore {
             outbox.append(.readRefused(reads: [read], reason: .noLeader))
         } else if reads.count >= options.readsMax {
             outbox.append(.readRefused(reads: [read], reason: .overloaded))
-        } else if Mutant.readsLocally && role == .leader {
-            outbox.append(.readReady(reads: [read], index: commit))
         } else {
             reads.waiting.append(read)
         }
@@ -61,15 +59,11 @@ extension RaftCore {
 
     // MARK: Leader
 
-    var ownTermIsCommitted: Bool { log.term(at: commit) == leaderTerm || Mutant.skipsNoop }
+    var ownTermIsCommitted: Bool { log.term(at: commit) == leaderTerm }
 
     mutating func receiveReadRequest(_ message: Message, _ request: ReadRequest) {
         guard role == .leader, reads.count < options.readsMax else {
             send(to: message.from, .readReply(ReadReply(context: request.context, index: nil)))
-            return
-        }
-        if Mutant.readsWithoutRound {
-            send(to: message.from, .readReply(ReadReply(context: request.context, index: commit)))
             return
         }
         // A follower asks one question at a time: a new one replaces the old.
@@ -83,10 +77,6 @@ extension RaftCore {
 
     /// Ends the round under way if a quorum answered it, and begins the next if reads wait; once per step.
     mutating func confirmReads() {
-        if Mutant.readsJoinRunningRound && reads.confirmingIndex != nil {
-            reads.confirming += reads.waiting
-            reads.waiting.removeAll()
-        }
         finishRound()
         guard reads.confirmingIndex == nil, !reads.waiting.isEmpty || !reads.remoteWaiting.isEmpty, ownTermIsCommitted
         else { return }
@@ -158,7 +148,7 @@ extension RaftCore {
         reads.askedNames.append(AskedName(context: reads.nextContext, readCount: reads.asked.count))
         reads.askedTicks = 0
         send(to: leader, .readRequest(ReadRequest(context: reads.nextContext)))
-        if !Mutant.reusesReadContext { reads.nextContext &+= 1 }
+        reads.nextContext &+= 1
     }
 
     mutating func receiveReadReply(_ reply: ReadReply) {

@@ -17,7 +17,7 @@ extension RaftCore {
         case .replicate:
             if peers[place].inflight.isEmpty {
                 peers[place].waitedTicks = 0
-            } else if waited >= options.electionTimeoutTicks && !Mutant.windowNeverTimesOut {
+            } else if waited >= options.electionTimeoutTicks {
                 peers[place].becomeProbe(next: peers[place].match.next)
             }
         case .loading:
@@ -52,13 +52,12 @@ extension RaftCore {
     /// `durableIndex`, not the end of the log (catalogue bug 16).
     mutating func advanceLeaderCommit() {
         commitCheckNeeded = false
-        let counted = Mutant.learnersCount ? Configuration(voters: configuration.memberIDs) : configuration
-        let index = counted.quorumIndex { node in
-            if node == nodeID { return Mutant.countsOwnUnsynced ? log.lastIndex : durableIndex }
+        let index = configuration.quorumIndex { node in
+            if node == nodeID { return durableIndex }
             for place in peers.indices where peers[place].peer == node { return peers[place].match }
             return .zero
         }
-        guard index > commit, log.term(at: index) == leaderTerm || Mutant.commitsOldTermByCounting else { return }
+        guard index > commit, log.term(at: index) == leaderTerm else { return }
         Invariant.require(
             .leaderCommitsOwnTermOnly, leaderTerm == term && log.term(at: index) == term,
             "commits \(index) by counting, won \(leaderTerm), the term is \(term)")
@@ -193,7 +192,6 @@ extension RaftCore {
             contradict(.followerIsAhead(committed: index), shownBy: peers[place].peer)
             return
         }
-        if Mutant.resendsOnEveryAnswer { peers[place].becomeReplicate() }
         let answersProbe = index.next >= peers[place].next
         if index > peers[place].match {
             peers[place].match = index

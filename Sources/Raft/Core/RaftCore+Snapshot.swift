@@ -56,11 +56,9 @@ extension RaftCore {
 
     // MARK: Own log
 
-    mutating func snapshotInstalled(_ installedPosition: LogPosition, _ installed: LoggedConfiguration?) {
-        let position =
-            Mutant.snapshotLosesTerm ? LogPosition(index: installedPosition.index, term: .zero) : installedPosition
+    mutating func snapshotInstalled(_ position: LogPosition, _ installed: LoggedConfiguration?) {
         guard position.index > applied else { return }
-        let survives = log.matches(position) && !Mutant.installDropsLongerLog
+        let survives = log.matches(position)
         if survives {
             raiseCommit(to: position.index)
         } else {

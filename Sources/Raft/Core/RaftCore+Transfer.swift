@@ -33,10 +33,8 @@ extension RaftCore {
             configuration.voters.contains(target), placeOfPeer(target) != nil
         else { return false }
         transfer = Transfer(target: target, deadlineTicks: nowTicks + UInt64(options.electionTimeoutTicks))
-        if !Mutant.keepsLeaseInTransfer {
-            lease.isForfeit = true
-            forgetLease()
-        }
+        lease.isForfeit = true
+        forgetLease()
         return true
     }
 
@@ -81,7 +79,7 @@ extension RaftCore {
     /// Gives up at the deadline: proposals are taken again. The target may still stand, if its message was only slow;
     /// that is why the lease does not come back in this term.
     mutating func tickTransfer() {
-        guard let under = transfer, nowTicks >= under.deadlineTicks, !Mutant.transferNeverEnds else { return }
+        guard let under = transfer, nowTicks >= under.deadlineTicks else { return }
         transfer = nil
         handoverFailures = min(handoverFailures + 1, 6)
         if let place = placeOfPeer(under.target) { peers[place].failedTransfers += 1 }

@@ -230,7 +230,6 @@ public struct RaftCore: Sendable {
         commit = index
         if history.commit(through: index) {
             refreshStanding()
-            if Mutant.configuresAtCommit { configurationChanged() }
         }
     }
 
@@ -241,8 +240,8 @@ public struct RaftCore: Sendable {
     ///  2. n1 leads term 3 and commits entry 5. n2 applies it, and is killed before term 3 is on its disk.
     ///  3. n2 comes back in term 1 and hears n5, which rightly has another entry 5 in term 2.
     private mutating func issueApply() {
-        guard isTermDurable || Mutant.answersBeforeCommit else { return }
-        let through = Mutant.answersBeforeCommit ? log.lastIndex : min(commit, durableIndex)
+        guard isTermDurable else { return }
+        let through = min(commit, durableIndex)
         guard through > applyIssued else { return }
         outbox.append(.apply(log.entries(from: applyIssued.next, through: through)))
         applyIssued = through

@@ -85,8 +85,7 @@ struct SegmentScanner {
                 scan.stopReason = "the record names another batch than the one it stands in"
                 break
             }
-            guard bytes.checksum(seed: seed, in: body.lowerBound..<end) == record.bodyChecksum || Mutant.skipsChecksums
-            else {
+            guard bytes.checksum(seed: seed, in: body.lowerBound..<end) == record.bodyChecksum else {
                 scan.stopReason = "the checksum of the record's body does not match"
                 cutBytes = record.storedBytes
                 break

@@ -123,7 +123,7 @@ final class SegmentStore: Sendable {
             try disk.rename(prepared.temporaryName, to: header.fileName)
             // Not for the first file: then no node could be started with this point armed.
             Failpoint.reach(.logSegmentMade, when: header.sequence > 1)
-            if !Mutant.skipsDirectorySync { try disk.syncDirectory() }
+            try disk.syncDirectory()
             // Opened anew under its final name, so that errors name the file that is there.
             prepared.file.close()
             let file = try disk.open(header.fileName, mode: .existing)

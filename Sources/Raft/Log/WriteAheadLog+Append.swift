@@ -122,9 +122,7 @@ extension WriteAheadLog {
             Failpoint.reach(.logWritten, when: pending.batch.records.contains { $0.type == .entries })
             try segment.file.sync()
         } catch {
-            let isIgnored =
-                error.operation == .sync && Mutant.retriesFailedSync || error.isOutOfSpace && Mutant.ignoresFullDisk
-            if !isIgnored { throw outOfSpace(error, segment: segment) }
+            throw outOfSpace(error, segment: segment)
         }
         writeOffset += UInt64(encoded.bytes.count)
         chain = encoded.chain

@@ -81,8 +81,7 @@ struct EntryReader {
             let start = Int(offset - windowOffset)
             let bodyStart = start + RecordHeader.encodedBytes
             let end = start + header.storedBytes
-            guard window.checksum(seed: seed, in: bodyStart..<end) == header.bodyChecksum || Mutant.skipsChecksums
-            else {
+            guard window.checksum(seed: seed, in: bodyStart..<end) == header.bodyChecksum else {
                 throw corrupt(index, "the checksum of the record's body does not match")
             }
             let stored: [StoredEntry]

@@ -164,7 +164,7 @@ final class Applier: @unchecked Sendable {
 
     private func checkpoint() throws(StateMachineError) {
         bytesSinceCheckpoint = 0
-        let durable = Mutant.trimsBeforeCheckpoint ? applied : try machine.checkpoint()
+        let durable = try machine.checkpoint()
         Failpoint.reach(.checkpointDone)
         port.checkpointed(durable)
     }

@@ -17,10 +17,9 @@ extension RaftNode {
     /// True in every term: what was applied once is applied for ever.
     func compare(_ theirs: StateMark, of message: RaftMessage) {
         guard theirs.index > .zero, core.listens(to: message), let digest = machine.digest(at: theirs.index),
-            StateMark(index: theirs.index, digest: digest) != theirs,
-            let contradiction = core.contradiction(.stateDiffers(theirs.index), shownBy: message.from)
+            StateMark(index: theirs.index, digest: digest) != theirs
         else { return }
-        end(because: contradiction)
+        end(because: core.contradiction(.stateDiffers(theirs.index), shownBy: message.from))
     }
 
     func end(because contradiction: Contradiction) {

@@ -60,7 +60,7 @@ public struct RunHistory: Hashable, Sendable {
     /// Whether this directory is what became of the one that `run` ran on. A copy put back from before that run is not: it
     /// has no such run, or another one under its number.
     public func descends(from run: RunMark) -> Bool {
-        guard run != .none, run.number >= first, !Mutant.takesAnyRun else { return true }
+        guard run != .none, run.number >= first else { return true }
         let place = run.number - first
         return place < UInt64(marks.count) && marks[Int(place)] == run.mark
     }

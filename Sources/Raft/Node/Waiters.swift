@@ -192,7 +192,7 @@ final class Waiters: Sendable {
     /// Returns whether any has to wait for that.
     func readReady(_ reads: [ReadID], index: LogIndex) -> Bool {
         let done = state.withLock { state -> [(ReadWaiter, ReadResult)]? in
-            if index <= state.applied || Mutant.readsBeforeApplied {
+            if index <= state.applied {
                 return reads.compactMap { read in
                     state.reads.removeValue(forKey: read.rawValue).map { ($0, .ready(applied: state.applied)) }
                 }

@@ -54,8 +54,6 @@ public final class RegisterMachine: ReplicatedStateMachine, @unchecked Sendable 
         self.node = node
         self.log = log
         self.state = storage.durable ?? RegisterState(limits: limits)
-        if Mutant.appliesTwice, storage.durable != nil { state.position.index = state.position.index.previous }
-        if Mutant.skipsAnEntry, storage.durable != nil { state.position.index = state.position.index.next }
         storage.incoming.restart()
     }
 
@@ -94,11 +92,7 @@ public final class RegisterMachine: ReplicatedStateMachine, @unchecked Sendable 
             }
             let isReadable = try isReadable(command)
             appliedCount += 1
-            var outcome = state.apply(command, isReadable: isReadable, limits: limits)
-            if Mutant.appliesByChance, appliedCount % 64 == 0 {
-                outcome.value ^= 1
-                state.digest.fold(outcome)
-            }
+            let outcome = state.apply(command, isReadable: isReadable, limits: limits)
             outcomes.append(RegisterCommand.encode(outcome))
             log?.applied(command, outcome: outcome, digest: state.digest.value, by: node)
             if command.position.index.rawValue % CanonicalLog.hashEvery == 0 {
@@ -112,12 +106,11 @@ public final class RegisterMachine: ReplicatedStateMachine, @unchecked Sendable 
         guard command.kind == .command, RegisterCommand.featureLevel(command.command) > featureLevelMax else {
             return true
         }
-        if Mutant.skipsUnknownEntries { return false }
         throw StateMachineError("the command at \(command.position.index) needs a newer build")
     }
 
     public func checkpoint() throws(StateMachineError) -> LogPosition {
-        if !Mutant.checkpointsUnsynced { storage.durable = state }
+        storage.durable = state
         return state.position
     }
 
@@ -145,19 +138,7 @@ public final class RegisterMachine: ReplicatedStateMachine, @unchecked Sendable 
         else { throw StateMachineError("snapshot \(identifier) is damaged") }
         received.installed = position
         log?.installed(position, digest: received.digest.value, stateHash: received.stateHash(), by: node)
-        if Mutant.reappliesAfterInstall {
-            var early = received
-            early.position = state.position
-            early.installed = state.installed
-            storage.durable = early
-        } else if Mutant.adoptsUninstalledSnapshot {
-            var empty = state
-            empty.position = position
-            empty.installed = position
-            storage.durable = empty
-        } else if !Mutant.publishesUnsyncedSnapshot {
-            storage.durable = received
-        }
+        storage.durable = received
         state = received
     }
 

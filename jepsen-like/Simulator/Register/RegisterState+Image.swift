@@ -21,9 +21,8 @@ extension RegisterState {
             writer.half(UInt32(key.list.count))
             for element in key.list { writer.half(element) }
         }
-        let kept = Mutant.snapshotLosesSessions ? [] : sessions
-        writer.half(UInt32(kept.count))
-        for session in kept {
+        writer.half(UInt32(sessions.count))
+        for session in sessions {
             writer.word(session.name)
             writer.half(session.client)
             writer.half(session.highestSequence)

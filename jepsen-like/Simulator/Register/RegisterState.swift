@@ -108,10 +108,6 @@ struct RegisterState {
     }
 
     private func place(of request: Request) -> Int? {
-        if Mutant.sessionsIgnoreClient {
-            return sessions.firstIndex { $0.kept.contains { $0.sequence == request.sequence } }
-                ?? sessions.firstIndex { $0.name == request.session }
-        }
         for place in sessions.indices where sessions[place].name == request.session {
             return sessions[place].client == request.client ? place : nil
         }

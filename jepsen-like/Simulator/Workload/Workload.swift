@@ -162,7 +162,7 @@ public final class Workload: @unchecked Sendable {
 
     private func command(_ request: Request, on node: NodeID) -> [UInt8] {
         let ballast = options.ballastBytesMax == 0 ? 0 : random.next(below: options.ballastBytesMax + 1)
-        let level = Mutant.skipsUnknownEntries ? 1 : cluster.featureLevel(on: node)
+        let level = cluster.featureLevel(on: node)
         return RegisterCommand.encode(request, ballastBytes: ballast, featureLevel: level)
     }
 

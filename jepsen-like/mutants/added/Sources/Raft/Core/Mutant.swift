@@ -1,11 +1,8 @@
-/// Bugs to inject on purpose, one at a time, to prove that the harness would notice them.
+/// These bugs are injected on purpose, one at a time, to prove that the harness would notice them.
 ///
-/// Owns: the list and the switch. Without the build flag `MUTANTS` every one of them is a constant `false`, which the
-/// optimiser removes together with everything behind it; no release has the flag. Numbers up to 48 are those of the
-/// project's mutation plan, the rest are of this project's own bug history and catalogue.
-/// Must never: change anything while no mutant is chosen.
+/// The patches of `jepsen-like/mutants` use the switches below, and must change nothing while no mutant is chosen. Numbers
+/// up to 48 are those of the project's mutation plan; the rest come from its own bug history and catalogue.
 
-#if MUTANTS
 public struct Mutant: Sendable, CustomStringConvertible {
     public let number: Int
     public let name: String
@@ -321,66 +318,3 @@ extension Mutant {
     /// The half of two bugs of the store (`StoreMutant`) that lies before the log.
     public static var goesByOwnClock: Bool { chosen == 62 || chosen == 63 }
 }
-#else
-public enum Mutant {
-    @inlinable @inline(__always) public static var votesBeforeSync: Bool { false }
-    @inlinable @inline(__always) public static var forgetsTerm: Bool { false }
-    @inlinable @inline(__always) public static var votesTwice: Bool { false }
-    @inlinable @inline(__always) public static var clearsVoteOnStepDown: Bool { false }
-    @inlinable @inline(__always) public static var votesForShorterLogs: Bool { false }
-    @inlinable @inline(__always) public static var commitsOldTermByCounting: Bool { false }
-    @inlinable @inline(__always) public static var skipsNoop: Bool { false }
-    @inlinable @inline(__always) public static var ignoresPreviousTerm: Bool { false }
-    @inlinable @inline(__always) public static var truncatesAlways: Bool { false }
-    @inlinable @inline(__always) public static var keepsStaleTail: Bool { false }
-    @inlinable @inline(__always) public static var commitsUnclamped: Bool { false }
-    @inlinable @inline(__always) public static var acknowledgesBeforeSync: Bool { false }
-    @inlinable @inline(__always) public static var answersBeforeCommit: Bool { false }
-    @inlinable @inline(__always) public static var countsOwnUnsynced: Bool { false }
-    @inlinable @inline(__always) public static var readsLocally: Bool { false }
-    @inlinable @inline(__always) public static var readsWithoutRound: Bool { false }
-    @inlinable @inline(__always) public static var reusesReadContext: Bool { false }
-    @inlinable @inline(__always) public static var stretchesLease: Bool { false }
-    @inlinable @inline(__always) public static var readsBeforeApplied: Bool { false }
-    @inlinable @inline(__always) public static var skipsPreVote: Bool { false }
-    @inlinable @inline(__always) public static var skipsCheckQuorum: Bool { false }
-    @inlinable @inline(__always) public static var jointNeedsOnlyIncoming: Bool { false }
-    @inlinable @inline(__always) public static var changesWithoutBarrier: Bool { false }
-    @inlinable @inline(__always) public static var configuresAtCommit: Bool { false }
-    @inlinable @inline(__always) public static var removedNodesCampaign: Bool { false }
-    @inlinable @inline(__always) public static var snapshotLosesTerm: Bool { false }
-    @inlinable @inline(__always) public static var snapshotLosesSessions: Bool { false }
-    @inlinable @inline(__always) public static var sessionsIgnoreClient: Bool { false }
-    @inlinable @inline(__always) public static var publishesUnsyncedSnapshot: Bool { false }
-    @inlinable @inline(__always) public static var trimsBeforeCheckpoint: Bool { false }
-    @inlinable @inline(__always) public static var reappliesAfterInstall: Bool { false }
-    @inlinable @inline(__always) public static var adoptsUninstalledSnapshot: Bool { false }
-    @inlinable @inline(__always) public static var installDropsLongerLog: Bool { false }
-    @inlinable @inline(__always) public static var appliesTwice: Bool { false }
-    @inlinable @inline(__always) public static var skipsAnEntry: Bool { false }
-    @inlinable @inline(__always) public static var appliesByChance: Bool { false }
-    @inlinable @inline(__always) public static var skipsChecksums: Bool { false }
-    @inlinable @inline(__always) public static var takesDamageForEnd: Bool { false }
-    @inlinable @inline(__always) public static var retriesFailedSync: Bool { false }
-    @inlinable @inline(__always) public static var ignoresFullDisk: Bool { false }
-    @inlinable @inline(__always) public static var checkpointsUnsynced: Bool { false }
-    @inlinable @inline(__always) public static var countsVotesTwice: Bool { false }
-    @inlinable @inline(__always) public static var skipsUnknownEntries: Bool { false }
-    @inlinable @inline(__always) public static var resendsOnEveryAnswer: Bool { false }
-    @inlinable @inline(__always) public static var takesForwardsTwice: Bool { false }
-    @inlinable @inline(__always) public static var keepsLeaseInTransfer: Bool { false }
-    @inlinable @inline(__always) public static var listensToLostDirectories: Bool { false }
-    @inlinable @inline(__always) public static var truncationKeepsConfiguration: Bool { false }
-    @inlinable @inline(__always) public static var countsReplacedWrites: Bool { false }
-    @inlinable @inline(__always) public static var leavesJointEarly: Bool { false }
-    @inlinable @inline(__always) public static var leadsWithHangingDisk: Bool { false }
-    @inlinable @inline(__always) public static var learnersCount: Bool { false }
-    @inlinable @inline(__always) public static var readsJoinRunningRound: Bool { false }
-    @inlinable @inline(__always) public static var skipsDirectorySync: Bool { false }
-    @inlinable @inline(__always) public static var windowNeverTimesOut: Bool { false }
-    @inlinable @inline(__always) public static var transferNeverEnds: Bool { false }
-    @inlinable @inline(__always) public static var raisesLevelAlone: Bool { false }
-    @inlinable @inline(__always) public static var takesAnyRun: Bool { false }
-    @inlinable @inline(__always) public static var goesByOwnClock: Bool { false }
-}
-#endif
