@@ -157,10 +157,12 @@ let package = Package(
             dependencies: ["FormerPeer", .product(name: "ArgumentParser", package: "swift-argument-parser")],
             path: "jepsen-like/mneme-former-peer"),
         .testTarget(name: "FormerPeerTests", dependencies: ["FormerPeer", "JSON"]),
+        // These invariants show only over several nodes at once.
+        .target(name: "ClusterChecks", dependencies: ["RaftCore"], path: "jepsen-like/ClusterChecks"),
         // The simulator runs whole nodes on virtual time.
         .target(
             name: "Simulator",
-            dependencies: ["Raft", "RaftCore", "Checkers"],
+            dependencies: ["Raft", "RaftCore", "Checkers", "ClusterChecks"],
             path: "jepsen-like/Simulator",
             exclude: ["Store"]),
         // The product's SQLite store on the simulator's disk.
@@ -182,7 +184,8 @@ let package = Package(
 
         // All interleavings of small clusters of the same core.
         .target(
-            name: "ModelChecker", dependencies: ["RaftCore"], path: "jepsen-like/ModelChecker", swiftSettings: mutants),
+            name: "ModelChecker", dependencies: ["RaftCore", "ClusterChecks"], path: "jepsen-like/ModelChecker",
+            swiftSettings: mutants),
         .executableTarget(
             name: "mneme-sim",
             dependencies: [
@@ -224,7 +227,7 @@ let package = Package(
                 .product(name: "NIOEmbedded", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
             ]),
-        .testTarget(name: "RaftCoreTests", dependencies: ["RaftCore"], exclude: ["Dialogues"]),
+        .testTarget(name: "RaftCoreTests", dependencies: ["RaftCore", "ClusterChecks"], exclude: ["Dialogues"]),
         .testTarget(
             name: "RaftTests",
             dependencies: [

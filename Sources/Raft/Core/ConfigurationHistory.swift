@@ -4,9 +4,9 @@
 /// truncation goes back to, by as many as it removed (bugs 29, 31, 32). Owns: the list, and which of it is committed.
 /// Must never: be empty, or hold a configuration whose entry is no longer in the log.
 
-struct ConfigurationHistory: Hashable, Sendable {
+package struct ConfigurationHistory: Hashable, Sendable {
     /// Ascending by index. The first is the one as of the start or of the last snapshot, later the last one applied.
-    private(set) var items: [LoggedConfiguration]
+    package private(set) var items: [LoggedConfiguration]
     private var committedPlace = 0
 
     init(base: LoggedConfiguration) { items = [base] }
@@ -14,7 +14,7 @@ struct ConfigurationHistory: Hashable, Sendable {
     var newest: LoggedConfiguration { items[items.count - 1] }
     var newestIndex: LogIndex { items[items.count - 1].index }
     /// The last one at or below the commit index.
-    var committed: LoggedConfiguration { items[committedPlace] }
+    package var committed: LoggedConfiguration { items[committedPlace] }
     /// How many are in the log beyond the committed one.
     var uncommittedCount: Int { items.count - 1 - committedPlace }
 

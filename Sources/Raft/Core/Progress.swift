@@ -32,28 +32,28 @@ public struct Progress: Hashable, Sendable {
 
     /// It receives everything and counts nowhere.
     public internal(set) var isLearner = false
-    var catchUp: CatchUp
+    package var catchUp: CatchUp
     /// Set once the peer is no member any more: it is only still told so.
-    var departure: Departure?
+    package var departure: Departure?
     /// The data directory that answers for the peer, from its first answer on; zero until then.
-    var incarnation: UInt64 = 0
+    package var incarnation: UInt64 = 0
     /// What the peer announced last; zero until then.
     public internal(set) var featureLevelMax: UInt16 = 0
     /// Ticks for which the peer has been answering and as good as level with this leader's log.
     var steadyTicks = 0
 
     /// In `probe`: the one message is under way.
-    var probeOutstanding = false
+    package var probeOutstanding = false
     /// Ticks without progress although an answer is owed.
     var waitedTicks = 0
     /// Highest commit index the peer was told.
-    var toldCommit: LogIndex = .zero
+    package var toldCommit: LogIndex = .zero
     /// Highest read round the peer confirmed.
-    var confirmedRound: UInt64 = 0
+    package var confirmedRound: UInt64 = 0
     /// Highest round whose answer came with a promise as long as this leader's lease.
-    var promisedRound: UInt64 = 0
+    package var promisedRound: UInt64 = 0
     /// It said so last: no entries but the essential ones are sent.
-    var hasNoRoom = false
+    package var hasNoRoom = false
     public internal(set) var storageIsLow = false
     /// Hand-overs to it that came to nothing in this term.
     var failedTransfers = 0
@@ -150,7 +150,7 @@ public struct InflightWindow: Hashable, Sendable {
 
     /// Forgets the messages that end at or before `through`; returns whether there were any.
     @discardableResult
-    mutating func free(through: LogIndex) -> Bool {
+    package mutating func free(through: LogIndex) -> Bool {
         let before = head
         while head < items.count && items[head].last <= through {
             bytes -= items[head].bytes

@@ -6,11 +6,11 @@
 
 /// Rounds of catching up (thesis §4.2.1). A round ends when the peer has what the log held at its start; a peer that
 /// needs no longer than an election timeout for it would, as a voter, not hold up a commit for longer than that.
-struct CatchUp: Hashable, Sendable {
-    var target: LogIndex
+package struct CatchUp: Hashable, Sendable {
+    package var target: LogIndex
     var startedTicks: UInt64
     /// The last round was short enough, and so is, as yet, the one under way.
-    private(set) var isCaughtUp = false
+    package private(set) var isCaughtUp = false
 
     init(target: LogIndex, startedTicks: UInt64) {
         self.target = target

@@ -11,7 +11,7 @@ struct LeaseRound: Hashable, Sendable {
     var sentNanoseconds: UInt64
 }
 
-struct LeaseState: Hashable, Sendable {
+package struct LeaseState: Hashable, Sendable {
     static let roundsMax = 64
 
     var nowNanoseconds: UInt64 = 0
@@ -23,7 +23,7 @@ struct LeaseState: Hashable, Sendable {
     /// Rounds not answered by a quorum yet, ascending.
     var rounds: [LeaseRound] = []
     /// Leader: it told another node to stand in this term, and cannot know when that message arrives.
-    var isForfeit = false
+    package var isForfeit = false
     var checkNeeded = false
 }
 

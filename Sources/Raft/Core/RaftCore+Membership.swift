@@ -64,7 +64,7 @@ extension RaftCore {
     ///  1. n1 leads joint {2}/{1}, which is committed, and appends {2}: on its own disk only. It fails and comes back.
     ///  2. n2 has the joint configuration in force and needs n1's vote, but n1's log is longer: n1 refuses.
     ///  3. So nobody leads unless n1 stands: n2 votes for it, n1 commits {2} without counting itself, and hands over.
-    var isPromotable: Bool { standing.isEligible && !diskHangs }
+    package var isPromotable: Bool { standing.isEligible && !diskHangs }
 
     // MARK: Changes
 
@@ -139,7 +139,7 @@ extension RaftCore {
 }
 
 /// What the configurations make of this node.
-struct OwnStanding: Hashable, Sendable {
+package struct OwnStanding: Hashable, Sendable {
     /// Votes in the configuration in force.
     var isVoter = false
     /// Votes in it, or in one before it that it is not yet known to have replaced for good.
@@ -147,7 +147,7 @@ struct OwnStanding: Hashable, Sendable {
     /// A committed configuration no longer has it.
     var isRemoved = false
     /// Others said so.
-    var wasTold = false
+    package var wasTold = false
     /// Some voter is preferred as leader.
     var hasLowerPriority = false
     /// The configuration names another data directory for its id.

@@ -161,7 +161,7 @@ extension RaftCore {
     }
 
     /// A leader of this term was heard within the shortest election timeout (or this node is it).
-    var hearsLeader: Bool {
+    package var hearsLeader: Bool {
         role == .leader || (leader != nil && electionElapsedTicks < options.electionTimeoutTicks)
     }
 

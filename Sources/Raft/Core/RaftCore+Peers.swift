@@ -5,12 +5,12 @@
 
 /// The end of a peer's membership. It goes on receiving entries until it knows that it was removed, because a node that
 /// does not know goes on asking for votes (catalogue bug 34).
-struct Departure: Hashable, Sendable {
+package struct Departure: Hashable, Sendable {
     /// The configuration that no longer has it.
-    var index: LogIndex
+    package var index: LogIndex
     var deadlineTicks: UInt64
     /// The heartbeat round whose answer proves that it knows the commit; nil before it could.
-    var farewellRound: UInt64?
+    package var farewellRound: UInt64?
 }
 
 extension RaftCore {

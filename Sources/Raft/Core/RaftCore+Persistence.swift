@@ -15,17 +15,17 @@ struct StagedWrite: Hashable, Sendable {
 }
 
 /// A write asked for and not yet reported durable.
-struct PendingWrite: Hashable, Sendable {
-    var sequence: UInt64
+package struct PendingWrite: Hashable, Sendable {
+    package var sequence: UInt64
     /// Once durable, the log is durable up to here. Lowered when the suffix is cut while the write is under way, so
     /// that its completion proves nothing about the entries that came to stand there instead.
-    var lastIndex: LogIndex
+    package var lastIndex: LogIndex
     var issuedTicks: UInt64
 }
 
-struct HeldMessage: Hashable, Sendable {
-    var sequence: UInt64
-    var message: Message
+package struct HeldMessage: Hashable, Sendable {
+    package var sequence: UInt64
+    package var message: Message
 }
 
 extension RaftCore {

@@ -5,39 +5,39 @@
 /// or with a round that began before the read came (invariant 10).
 
 /// A follower's question, standing for all reads that wait there.
-struct RemoteRead: Hashable, Sendable {
-    var peer: NodeID
-    var context: UInt64
+package struct RemoteRead: Hashable, Sendable {
+    package var peer: NodeID
+    package var context: UInt64
 }
 
 /// A name under which a follower asked: an answer to it serves the reads that had come by then.
-struct AskedName: Hashable, Sendable {
-    var context: UInt64
+package struct AskedName: Hashable, Sendable {
+    package var context: UInt64
     /// So many of the asked reads, from the first on.
-    var readCount: Int
+    package var readCount: Int
 }
 
-struct ReadQueue: Hashable, Sendable {
+package struct ReadQueue: Hashable, Sendable {
     // Anywhere: reads of this node that nothing was done for yet.
-    var waiting: [ReadID] = []
+    package var waiting: [ReadID] = []
     // Leader.
     /// Served by lease in the present step.
     var leased: [ReadID] = []
-    var remoteWaiting: [RemoteRead] = []
-    var confirming: [ReadID] = []
-    var remoteConfirming: [RemoteRead] = []
+    package var remoteWaiting: [RemoteRead] = []
+    package var confirming: [ReadID] = []
+    package var remoteConfirming: [RemoteRead] = []
     /// The commit index when the round under way began; nil when none is.
-    var confirmingIndex: LogIndex?
-    var confirmingRound: UInt64 = 0
+    package var confirmingIndex: LogIndex?
+    package var confirmingRound: UInt64 = 0
     /// The last round begun. Grows for the life of the process, which no two leaderships of one term outlive.
-    var round: UInt64 = 0
+    package var round: UInt64 = 0
     // Follower: the reads that the leader was asked for, in the order in which they came.
-    var asked: [ReadID] = []
+    package var asked: [ReadID] = []
     /// Oldest first; empty while no question is under way.
-    var askedNames: [AskedName] = []
+    package var askedNames: [AskedName] = []
     var askedTicks = 0
     /// Starts at a random place, so that answers to an earlier process of this node match nothing.
-    var nextContext: UInt64
+    package var nextContext: UInt64
 
     init(firstContext: UInt64) { nextContext = firstContext }
 

@@ -5,11 +5,11 @@
 /// Must never: take a proposal that the next leader might not have, or serve a read by lease in a term in which it told
 /// another node to stand (bug 47).
 
-struct Transfer: Hashable, Sendable {
-    var target: NodeID
+package struct Transfer: Hashable, Sendable {
+    package var target: NodeID
     var deadlineTicks: UInt64
     /// The target has the whole log and was told to stand.
-    var isTold = false
+    package var isTold = false
 }
 
 extension RaftCore {

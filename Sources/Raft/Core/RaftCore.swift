@@ -5,70 +5,72 @@
 ///
 /// Within one call every input is handled first; then `finish` commits, starts read rounds, sends appends and asks for
 /// at most one durable write. Feeding many inputs at once therefore makes one write and one broadcast of them.
+///
+/// What is marked `package` is read by the model checker. Only this module writes it.
 
 public struct RaftCore: Sendable {
     public let nodeID: NodeID
     public let options: CoreOptions
     /// In force: the newest in the log, whether committed or not.
     public internal(set) var configuration: Configuration
-    var history: ConfigurationHistory
-    var standing = OwnStanding()
+    package internal(set) var history: ConfigurationHistory
+    package internal(set) var standing = OwnStanding()
 
     // Persistent state (paper figure 2). `hardState.commit` is the hint last handed to storage, not the commit index.
-    var hardState: HardState
-    var log: LogTail
+    package internal(set) var hardState: HardState
+    package internal(set) var log: LogTail
 
     // Volatile state of every node.
-    var role: Role = .follower
-    var leader: NodeID?
-    var commit: LogIndex
-    var applied: LogIndex
+    package internal(set) var role: Role = .follower
+    package internal(set) var leader: NodeID?
+    package internal(set) var commit: LogIndex
+    package internal(set) var applied: LogIndex
     /// Highest index handed out in `Effect.apply`.
-    var applyIssued: LogIndex
+    package internal(set) var applyIssued: LogIndex
     /// Highest index known to be on this node's disk, with the entry the log has now.
-    var durableIndex: LogIndex
+    package internal(set) var durableIndex: LogIndex
 
     // Time, in ticks.
     var nowTicks: UInt64 = 0
-    var electionElapsedTicks = 0
+    package internal(set) var electionElapsedTicks = 0
     var electionDeadlineTicks = 0
     var heartbeatElapsedTicks = 0
     var quorumElapsedTicks = 0
     var random: SplitMix64
 
     // Storage.
-    var nextSequence: UInt64 = 1
-    var durableSequence: UInt64 = 0
+    package internal(set) var nextSequence: UInt64 = 1
+    package internal(set) var durableSequence: UInt64 = 0
     /// The write that carries the newest term and vote; messages of this term wait for it (invariants 3 and 9).
-    var hardStateSequence: UInt64 = 0
+    package internal(set) var hardStateSequence: UInt64 = 0
     var staged = StagedWrite()
-    var pendingWrites: [PendingWrite] = []
-    var held: [HeldMessage] = []
+    package internal(set) var pendingWrites: [PendingWrite] = []
+    package internal(set) var held: [HeldMessage] = []
 
     // Follower.
     /// Highest index known to equal the leader's log, this term.
-    var verified: LogIndex = .zero
+    package internal(set) var verified: LogIndex = .zero
     /// Highest index acknowledged to the leader, this term.
-    var acknowledged: LogIndex = .zero
+    package internal(set) var acknowledged: LogIndex = .zero
     /// Entries were left unaccepted because apply is behind or the disk is full; the leader is told when there is room.
-    var refusedForSpace = false
-    var storageIsLow = false
+    package internal(set) var refusedForSpace = false
+    package internal(set) var storageIsLow = false
 
     /// This process began with an empty directory and has had no part in founding a cluster since.
     var isFresh = false
 
     // Candidate.
-    var granted: [NodeID] = []
-    var refused: [NodeID] = []
+    package internal(set) var granted: [NodeID] = []
+    package internal(set) var refused: [NodeID] = []
 
     // Leader.
     /// The term this node won. Entries are stamped with it and nothing else (catalogue bug 5).
-    var leaderTerm: Term = .zero
-    var peers: [Progress] = []
-    var commitCheckNeeded = false
+    package internal(set) var leaderTerm: Term = .zero
+    package internal(set) var peers: [Progress] = []
+    package internal(set) var commitCheckNeeded = false
     /// Forwarded proposals taken up in this term, by origin.
-    var seenProposals: [SeenProposals] = []
-    var transfer: Transfer?
+    package internal(set) var seenProposals: [SeenProposals] = []
+    package internal(set) var transfer: Transfer?
     /// Not before this tick does this node hand over by itself again.
     var nextHandoverTicks: UInt64 = 0
     var handoverFailures = 0
@@ -78,8 +80,8 @@ public struct RaftCore: Sendable {
     var lastIndexBefore: LogIndex = .zero
     var lastIndexLately: LogIndex = .zero
 
-    var lease = LeaseState()
-    var reads: ReadQueue
+    package internal(set) var lease = LeaseState()
+    package internal(set) var reads: ReadQueue
     var ignoredMessages: UInt64 = 0
     var outbox: [Effect] = []
     var reported: ReportedState

@@ -4,17 +4,17 @@
 /// Relies on two promises: a nonce grows with every proposal, and by more than a window with every run of its node; and
 /// a leader takes up only what was forwarded to it in its own term. Owns: a window of `windowCount` proposals. Must
 /// never: call something new that it cannot tell from a repetition; what lies before the window counts as seen.
-struct SeenProposals: Hashable, Sendable {
+package struct SeenProposals: Hashable, Sendable {
     static let windowCount: UInt64 = 16_384
 
-    let origin: NodeID
+    package let origin: NodeID
     private var highest: UInt64 = 0
     private var bits = [UInt64](repeating: 0, count: Int(windowCount / 64))
 
     init(origin: NodeID) { self.origin = origin }
 
     /// Marks `nonce`; false when it may have been marked before.
-    mutating func insert(_ nonce: UInt64) -> Bool {
+    package mutating func insert(_ nonce: UInt64) -> Bool {
         if nonce > highest {
             clear(after: highest, through: nonce)
             highest = nonce

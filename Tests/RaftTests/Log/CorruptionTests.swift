@@ -1,5 +1,6 @@
 /// Damage anywhere is named and refused, never cut away.
 
+import Simulator
 import Testing
 
 @testable import Raft

@@ -1,5 +1,6 @@
 /// Disks that fail, fill up, or belong to someone else.
 
+import Simulator
 import Testing
 
 @testable import Raft

@@ -1,5 +1,6 @@
 /// An identity is drawn once, kept for ever, and never guessed.
 
+import Simulator
 import Testing
 
 @testable import Raft

@@ -1,6 +1,7 @@
 /// `mneme log inspect`: shows everything, changes nothing, judges like a start does.
 
 import Foundation
+import Simulator
 import Testing
 
 @testable import Raft

@@ -1,5 +1,6 @@
 /// The log against a plain list: random appends, overwrites, compactions, resets and power cuts at every I/O step.
 
+import Simulator
 import Testing
 
 @testable import Raft

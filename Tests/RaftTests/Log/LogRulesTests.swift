@@ -1,5 +1,6 @@
 /// What the log accepts, and what it refuses to write.
 
+import Simulator
 import Testing
 
 @testable import Raft

@@ -1,5 +1,6 @@
 /// Small logs for tests: tiny segments, fixed salts, entries that say where they belong.
 
+import Simulator
 import Synchronization
 import Testing
 

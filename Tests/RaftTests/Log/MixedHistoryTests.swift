@@ -1,5 +1,6 @@
 /// Bytes that were all valid once, but not together: lost writes, writes that came back, files of two pasts.
 
+import Simulator
 import Testing
 
 @testable import Raft

@@ -1,6 +1,7 @@
 /// The real directory, and the twin held against it.
 
 import Foundation
+import Simulator
 import Testing
 
 @testable import Raft

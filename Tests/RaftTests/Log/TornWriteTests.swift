@@ -1,5 +1,6 @@
 /// Interrupted writes and damage: which is which, byte for byte.
 
+import Simulator
 import Testing
 
 @testable import Raft

@@ -1,5 +1,6 @@
 /// Every start gets a greater number than all before it, whatever happened to the disk in between.
 
+import Simulator
 import Testing
 
 @testable import Raft

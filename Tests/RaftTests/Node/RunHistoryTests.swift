@@ -1,5 +1,6 @@
 /// Runs and what is remembered of them: durable, bounded, and enough to know an older copy of a directory.
 
+import Simulator
 import Testing
 
 @testable import Raft

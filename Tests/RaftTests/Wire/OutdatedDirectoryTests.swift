@@ -1,6 +1,7 @@
 /// Transports that tell runs apart: an older copy of a directory finds out before it says anything, others are not held up.
 
 import Raft
+import Simulator
 import Testing
 
 @testable import RaftTCP

@@ -1,5 +1,6 @@
 import CSQLite
 import Raft
+import Simulator
 
 /// SQLite's calls on an open file, as C functions.
 ///

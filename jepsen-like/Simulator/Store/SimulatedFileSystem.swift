@@ -1,5 +1,6 @@
 import CSQLite
 import Raft
+import Simulator
 import StateMachine
 
 /// One process's view of a `MemoryDisk`: the files of the store, and the SQLite file system (VFS) that reaches the same.

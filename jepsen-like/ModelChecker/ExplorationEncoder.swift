@@ -2,6 +2,7 @@
 ///
 /// Owns: one word sequence per value, the same for equal values and different for different ones. Must never: leave out
 /// what the next step could depend on, or let the order of a list that is really a set show.
+import RaftCore
 
 public struct ExplorationEncoder {
     public private(set) var words: [UInt64] = []

@@ -2,10 +2,11 @@
 /// empty between steps, or of no influence on later steps.
 ///
 /// Owns: the comparison with what the types really hold, so that a new property cannot be forgotten there.
+@testable import RaftCore
 
 extension RaftCore {
     /// Properties that the encoding does not know of, and known ones that are gone; empty when the two agree.
-    public static func fieldsUnknownToExploration() -> [String] {
+    static func fieldsUnknownToExploration() -> [String] {
         let node = NodeID(1)
         let core = RaftCore(
             options: CoreOptions(), nodeID: node, configuration: Configuration(voters: [node]), seed: 0,

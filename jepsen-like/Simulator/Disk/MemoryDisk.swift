@@ -3,6 +3,7 @@
 /// Owns: files with a visible and a durable image, the directory's own unsynced changes, faults on order. Must never:
 /// depend on anything but the calls made and the seeds given.
 
+import Raft
 import Synchronization
 
 public final class MemoryDisk: Disk {

@@ -1,6 +1,7 @@
 /// What happens to a disk without anybody asking it: an emptied directory, a bit that turned.
 ///
 /// Owns: damage beyond the faults of single operations. Must never: leave a trace that an operator would not find either.
+import Raft
 
 extension MemoryDisk {
     /// What a disk writes whole.

@@ -1,6 +1,7 @@
 /// What can go wrong on a `MemoryDisk`, and what a power cut leaves behind.
 ///
 /// Owns: plain values. Must never: draw from anything but its seed.
+import Raft
 
 public struct DiskFault: Hashable, Sendable {
     public enum Effect: Hashable, Sendable {

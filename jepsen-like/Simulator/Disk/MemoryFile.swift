@@ -2,6 +2,7 @@
 ///
 /// Owns: the two images and the set of sectors in which they may differ. Must never: make a byte durable without a sync
 /// (or a power cut's dice).
+import Raft
 
 struct MemoryInode: Sendable {
     static let sectorBytes = 512
