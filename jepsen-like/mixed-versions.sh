@@ -4,11 +4,11 @@
 #
 # usage: jepsen-like/mixed-versions.sh [COMMIT] [options of `mneme drill upgrade`]
 #
-# COMMIT is the last one whose build speaks only wire protocol 2 when none is given. It needs the repository's history. The
+# COMMIT is ddd25f7, the first release, when none is given. It needs the repository's history. The
 # earlier build is kept in .build-COMMIT for the next time; its checkout is removed.
 set -euo pipefail
 
-commit=ba98843
+commit=ddd25f7
 if [[ $# -gt 0 && $1 != -* ]]; then
     commit=$1
     shift

@@ -11,8 +11,8 @@ public struct Hello: Hashable, Sendable {
     public static let magic: [UInt8] = Array("MnemRaft".utf8)
     /// The newest version this build speaks; grows when messages change so that older nodes cannot read them.
     public static let protocolVersion: UInt16 = 4
-    /// The oldest version this build still speaks. Two nodes use the newest that both speak.
-    public static let protocolVersionMin: UInt16 = 2
+    /// This build still speaks the version of the first release. Two nodes use the newest that both speak.
+    public static let protocolVersionMin: UInt16 = 3
     /// What this build speaks.
     public static let protocolVersions: ClosedRange<UInt16> = protocolVersionMin...protocolVersion
     /// The first version whose hello has the fields after the version as they are now.

@@ -34,21 +34,21 @@ extension MessageCodec {
         switch type {
         case .preVoteRequest: return .preVoteRequest(try voteRequest(&reader))
         case .voteRequest: return .voteRequest(try voteRequest(&reader))
-        case .preVoteReply: return .preVoteReply(try voteReply(&reader, layout: layout))
-        case .voteReply: return .voteReply(try voteReply(&reader, layout: layout))
+        case .preVoteReply: return .preVoteReply(try voteReply(&reader))
+        case .voteReply: return .voteReply(try voteReply(&reader))
         case .append: return .append(try appendRequest(&reader))
         case .appendReply: return .appendReply(AppendReply(result: try appendResult(&reader)))
         case .heartbeat:
             let commit = LogIndex(try reader.uint64("heartbeat.commit"))
             let round = try reader.uint64("heartbeat.round")
-            let sent = layout < 3 ? .zero : LogIndex(try reader.uint64("heartbeat.sent"))
+            let sent = LogIndex(try reader.uint64("heartbeat.sent"))
             var heartbeat = Heartbeat(commit: commit, round: round, sent: sent)
             if layout >= 4 {
                 heartbeat.state.index = LogIndex(try reader.uint64("heartbeat.state"))
                 heartbeat.state.word = try reader.uint64("heartbeat.state")
             }
             return .heartbeat(heartbeat)
-        case .heartbeatReply: return .heartbeatReply(try heartbeatReply(&reader, layout: layout))
+        case .heartbeatReply: return .heartbeatReply(try heartbeatReply(&reader))
         case .forward: return .forward(ForwardRequest(proposals: try proposals(&reader)))
         case .forwardRefused: return .forwardRefused(try forwardRefusal(&reader))
         case .readRequest: return .readRequest(ReadRequest(context: try reader.uint64("readRequest.context")))
@@ -71,17 +71,14 @@ extension MessageCodec {
         return value
     }
 
-    private static func voteReply(_ reader: inout ByteReader, layout: UInt8) throws(WireError) -> VoteReply {
-        let flags = try flags(&reader, "granted", known: layout < 3 ? 1 : 3)
+    private static func voteReply(_ reader: inout ByteReader) throws(WireError) -> VoteReply {
+        let flags = try flags(&reader, "granted", known: 3)
         return VoteReply(granted: flags & 1 != 0, isRemoved: flags & 2 != 0)
     }
 
-    private static func heartbeatReply(
-        _ reader: inout ByteReader, layout: UInt8
-    ) throws(WireError) -> HeartbeatReply {
+    private static func heartbeatReply(_ reader: inout ByteReader) throws(WireError) -> HeartbeatReply {
         var reply = HeartbeatReply(round: try reader.uint64("heartbeatReply.round"))
         reply.featureLevelMax = try reader.uint16("heartbeatReply.featureLevelMax")
-        guard layout >= 3 else { return reply }
         reply.matched = LogIndex(try reader.uint64("heartbeatReply.matched"))
         let flags = try flags(&reader, "heartbeatReply.flags", known: 3)
         reply.hasNoRoom = flags & 1 != 0

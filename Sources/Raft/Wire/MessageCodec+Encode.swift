@@ -42,7 +42,7 @@ extension MessageCodec {
             encode(request.last, to: &writer)
             writer.boolean(request.isTransfer)
         case .preVoteReply(let reply), .voteReply(let reply):
-            encode(reply, layout: layout, to: &writer)
+            encode(reply, to: &writer)
         case .append(let request):
             encode(request, to: &writer)
         case .appendReply(let reply):
@@ -50,13 +50,13 @@ extension MessageCodec {
         case .heartbeat(let heartbeat):
             writer.uint64(heartbeat.commit.rawValue)
             writer.uint64(heartbeat.round)
-            if layout >= 3 { writer.uint64(heartbeat.sent.rawValue) }
+            writer.uint64(heartbeat.sent.rawValue)
             if layout >= 4 {
                 writer.uint64(heartbeat.state.index.rawValue)
                 writer.uint64(heartbeat.state.word)
             }
         case .heartbeatReply(let reply):
-            encode(reply, layout: layout, to: &writer)
+            encode(reply, to: &writer)
         case .forward(let request):
             writer.uint32(UInt32(request.proposals.count))
             for proposal in request.proposals {
@@ -90,14 +90,13 @@ extension MessageCodec {
         }
     }
 
-    private static func encode(_ reply: VoteReply, layout: UInt8, to writer: inout ByteWriter) {
-        writer.uint8((reply.granted ? 1 : 0) | (reply.isRemoved && layout >= 3 ? 2 : 0))
+    private static func encode(_ reply: VoteReply, to writer: inout ByteWriter) {
+        writer.uint8((reply.granted ? 1 : 0) | (reply.isRemoved ? 2 : 0))
     }
 
-    private static func encode(_ reply: HeartbeatReply, layout: UInt8, to writer: inout ByteWriter) {
+    private static func encode(_ reply: HeartbeatReply, to writer: inout ByteWriter) {
         writer.uint64(reply.round)
         writer.uint16(reply.featureLevelMax)
-        guard layout >= 3 else { return }
         writer.uint64(reply.matched.rawValue)
         writer.uint8((reply.hasNoRoom ? 1 : 0) | (reply.storageIsLow ? 2 : 0))
         writer.uint64(reply.promiseNanoseconds)

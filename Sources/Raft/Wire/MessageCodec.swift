@@ -8,7 +8,7 @@ public enum MessageCodec {
     /// The newest layout of the messages below.
     public static let version: UInt8 = 4
     /// The oldest that is still read and, to a peer that knows no newer one, written.
-    public static let versionMin: UInt8 = 2
+    public static let versionMin: UInt8 = 3
 
     /// The layout that two nodes use which agreed on a protocol version: the numbers go together.
     public static func layout(protocolVersion: UInt16) -> UInt8 {
@@ -112,8 +112,8 @@ public enum MessageCodec {
             case .matched: return 1 + 8
             case .conflict: return 1 + 8 + positionBytes + 8
             }
-        case .heartbeat: return layout < 3 ? 16 : layout < 4 ? 16 + 8 : 16 + 8 + 16
-        case .heartbeatReply: return layout < 3 ? 8 + 2 : 8 + 2 + 8 + 1 + 8
+        case .heartbeat: return layout < 4 ? 16 + 8 : 16 + 8 + 16
+        case .heartbeatReply: return 8 + 2 + 8 + 1 + 8
         case .forward(let request):
             var total = 4 + request.proposals.count * proposalFixedBytes
             for proposal in request.proposals { total += proposal.payload.count }

@@ -70,7 +70,7 @@ struct HandshakeTests {
     @Test("the bytes of a hello are those of the documented format")
     func knownBytes() {
         let zeros = [UInt8](repeating: 0, count: 7)
-        let head: [UInt8] = [0xF0] + Array("MnemRaft".utf8) + [4, 0, 2, 0] + HandshakeTests.cluster
+        let head: [UInt8] = [0xF0] + Array("MnemRaft".utf8) + [4, 0, 3, 0] + HandshakeTests.cluster
         let tail: [UInt8] = [1] + zeros + [2] + zeros + [77] + zeros + [17, 0] + Array("host.example:7001".utf8)
         let run = [5] + zeros + [6] + zeros
         #expect(ControlFrame.hello(HandshakeTests.hello).encode() == head + tail + run)
@@ -85,6 +85,16 @@ struct HandshakeTests {
         #expect(bytes.count == 55 + 17)
         #expect(try HandshakeTests.decode(bytes) == .hello(older))
         #expect(ControlFrame.welcome(Welcome(from: NodeID(1), protocolVersion: 3)).encode().count == 19)
+    }
+
+    @Test("the first release is spoken to in version 3, and a build before it is not")
+    func firstRelease() {
+        var older = HandshakeTests.hello
+        older.versions = 2...3
+        #expect(older.commonVersion(Hello.protocolVersions) == 3)
+        #expect(HandshakeTests.hello.commonVersion(older.versions) == 3)
+        older.versions = 2...2
+        #expect(older.commonVersion(Hello.protocolVersions) == nil)
     }
 
     @Test("a later build may say more at the end of its hello, and the newest common version is used")

@@ -26,19 +26,20 @@ extension Scenario {
             }
         })
 
-    /// What a full window holds is lost on the way. Builds of layout 3 hear of it with the next heartbeat; between earlier
-    /// ones nothing but time tells.
+    /// What a full window holds is lost on the way. The follower notices at the next heartbeat, but its complaints are lost
+    /// too, so that nothing but time tells the leader.
     private static let lostWindow = Scenario(
         name: "lost-window", purpose: "a follower that lost a window of entries gets them again",
-        prepare: {
-            $0.core.inflightMessagesMax = 1
-            $0.olderBuilds = [NodeID(1), NodeID(2), NodeID(3)]
-            $0.network.encodesMessages = true
-        },
+        prepare: { $0.core.inflightMessagesMax = 1 },
         play: { stage in
             guard let leader = stage.cluster.leader, let follower = stage.others(than: leader).first else { return }
             stage.cut(leader, follower)
             for _ in 0..<4 where !stage.write(on: leader) { throw ScenarioError("a write has no answer") }
+            let isTaken = stage.cluster.network.isTaken
+            stage.cluster.network.isTaken = { message, start in
+                if case .appendReply(let reply) = message.body, case .conflict = reply.result { return false }
+                return isTaken(message, start)
+            }
             stage.heal()
             stage.rest(30)
             if stage.cluster.glance(follower)?.last != stage.cluster.glance(leader)?.last {
