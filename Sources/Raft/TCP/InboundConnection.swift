@@ -145,11 +145,11 @@ final class InboundConnection: ChannelInboundHandler {
         write(.welcome(welcome), context: context, promise: nil)
     }
 
-    private func refuse(_ reason: Refusal.Reason, context: ChannelHandlerContext, because words: String) {
+    private func refuse(_ reason: HandshakeRefusal.Reason, context: ChannelHandlerContext, because words: String) {
         phase = .closing
         core.complain("refused a connection", of: context.channel, reason: words)
         let version = core.options.protocolVersions.upperBound
-        let refusal = Refusal(reason: reason, from: core.nodeID, protocolVersion: version)
+        let refusal = HandshakeRefusal(reason: reason, from: core.nodeID, protocolVersion: version)
         let promise = context.eventLoop.makePromise(of: Void.self)
         promise.futureResult.assumeIsolated().whenComplete { _ in context.close(promise: nil) }
         write(.refusal(refusal), context: context, promise: promise)

@@ -36,10 +36,10 @@ final class PeerLink {
     private var failuresInARow = 0
     private var wasConnected = false
     /// The answer to the latest dial, when it was a refusal.
-    private var refusal: Refusal?
-    private var loggedRefusal: Refusal?
+    private var refusal: HandshakeRefusal?
+    private var loggedRefusal: HandshakeRefusal?
     /// Why this node turned the peer away at the latest dial.
-    private var rejection: Refusal.Reason?
+    private var rejection: HandshakeRefusal.Reason?
     private var readySince: NIODeadline?
     private var problem: String?
     private var unwritten = ByteBuffer()
@@ -255,7 +255,7 @@ final class PeerLink {
         }
     }
 
-    private func reject(_ reason: Refusal.Reason, _ channel: any Channel) {
+    private func reject(_ reason: HandshakeRefusal.Reason, _ channel: any Channel) {
         rejection = reason
         problem = "this node turns it away: \(reason)"
         channel.close(promise: nil)

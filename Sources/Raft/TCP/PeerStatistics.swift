@@ -44,9 +44,9 @@ public enum ConnectionEvent: Hashable, Sendable {
     case inboundConnected(NodeID)
     case inboundDisconnected(NodeID)
     /// A dial was answered by a refusal.
-    case refused(NodeID, Refusal)
+    case refused(NodeID, HandshakeRefusal)
     /// This node turned the peer away, whoever had dialled.
-    case rejected(NodeID, Refusal.Reason)
+    case rejected(NodeID, HandshakeRefusal.Reason)
     /// A peer knows a run of this node that its directory does not. Nothing is sent or heard any more.
     case outdated(OutdatedDirectory)
 }

@@ -200,7 +200,7 @@ final class TransportCore {
     }
 
     /// Decides about a connection that said hello; a nil answer means that it is taken.
-    func admit(_ hello: Hello, on channel: any Channel) -> Refusal.Reason? {
+    func admit(_ hello: Hello, on channel: any Channel) -> HandshakeRefusal.Reason? {
         let node = hello.from
         if let reason = admission.refusal(of: hello) {
             report(.rejected(node, reason))

@@ -81,7 +81,7 @@ public struct Welcome: Hashable, Sendable {
 }
 
 /// Why a connection was not taken.
-public struct Refusal: Hashable, Sendable, CustomStringConvertible {
+public struct HandshakeRefusal: Hashable, Sendable, CustomStringConvertible {
     public enum Reason: UInt8, Sendable, CaseIterable {
         case otherCluster = 1
         /// The dialler wanted a node that this one is not.
@@ -135,7 +135,7 @@ public enum ControlFrame: Hashable, Sendable {
     case hello(Hello)
     /// The connection is taken; messages may follow.
     case welcome(Welcome)
-    case refusal(Refusal)
+    case refusal(HandshakeRefusal)
     /// From version 4 on the dialler's answer to the welcome: it found itself in what the other side remembers, which it may
     /// have nothing else to tell for months, and this is what it demands of others. At most `PeerMarks.runsMax` runs.
     case present([KnownRun])
@@ -170,7 +170,7 @@ extension ControlFrame {
             case .present(let runs): 3 + runs.count * ControlFrame.knownRunBytes
             }
         return [UInt8](unsafeUninitializedCapacity: size) { buffer, initialized in
-            var writer = ByteWriter(UnsafeMutableRawBufferPointer(buffer))
+            var writer = WireWriter(UnsafeMutableRawBufferPointer(buffer))
             switch self {
             case .hello(let hello):
                 hello.encode(to: &writer)
@@ -205,7 +205,7 @@ extension ControlFrame {
     /// - Throws: `.notAHandshake` for anything that is no control frame, `.protocolVersion` for a hello of a version
     ///   whose fields are unknown, otherwise what is wrong with the field.
     public static func decode(_ body: UnsafeRawBufferPointer) throws(WireError) -> ControlFrame {
-        var reader = ByteReader(body)
+        var reader = WireReader(body)
         let frame: ControlFrame
         switch try reader.uint8("control.type") {
         case helloType:
@@ -228,12 +228,12 @@ extension ControlFrame {
             frame = .welcome(Welcome(from: from, incarnation: incarnation, protocolVersion: version, knownRuns: known))
         case refusalType:
             let code = try reader.uint8("refusal.reason")
-            guard let reason = Refusal.Reason(rawValue: code) else {
+            guard let reason = HandshakeRefusal.Reason(rawValue: code) else {
                 throw .invalidValue(field: "refusal.reason", value: UInt64(code))
             }
             let version = try reader.uint16("refusal.protocolVersion")
             frame = .refusal(
-                Refusal(
+                HandshakeRefusal(
                     reason: reason, from: NodeID(try reader.uint64("refusal.from")), protocolVersion: version))
         case presentType:
             let count = try reader.uint16("present.runs")
@@ -254,7 +254,7 @@ extension ControlFrame {
 }
 
 extension Hello {
-    fileprivate func encode(to writer: inout ByteWriter) {
+    fileprivate func encode(to writer: inout WireWriter) {
         writer.uint8(ControlFrame.helloType)
         writer.bytes(Hello.magic)
         writer.uint16(versions.upperBound)
@@ -269,7 +269,7 @@ extension Hello {
         if versions.upperBound >= Hello.runsVersion { writer.run(run) }
     }
 
-    fileprivate init(decoding reader: inout ByteReader) throws(WireError) {
+    fileprivate init(decoding reader: inout WireReader) throws(WireError) {
         guard reader.remainingBytes >= Hello.magic.count,
             try reader.bytes("hello.magic", count: Hello.magic.count) == Hello.magic
         else { throw .notAHandshake }
@@ -298,14 +298,14 @@ extension Hello {
     }
 }
 
-extension ByteWriter {
+extension WireWriter {
     fileprivate mutating func run(_ value: RunMark) {
         uint64(value.number)
         uint64(value.mark)
     }
 }
 
-extension ByteReader {
+extension WireReader {
     fileprivate mutating func run(_ field: StaticString) throws(WireError) -> RunMark {
         let number = try uint64(field)
         return RunMark(number: number, mark: try uint64(field))

@@ -6,7 +6,7 @@ extension MessageCodec {
     ///
     /// - Throws: what is wrong, naming the field.
     public static func decode(_ bytes: UnsafeRawBufferPointer) throws(WireError) -> Message {
-        var reader = ByteReader(bytes)
+        var reader = WireReader(bytes)
         let code = try reader.uint8("type")
         guard let type = MessageType(rawValue: code) else { throw .unknownType(code) }
         let layout = try reader.uint8("version")
@@ -29,7 +29,7 @@ extension MessageCodec {
     }
 
     private static func decodeBody(
-        _ type: MessageType, layout: UInt8, from reader: inout ByteReader
+        _ type: MessageType, layout: UInt8, from reader: inout WireReader
     ) throws(WireError) -> MessageBody {
         switch type {
         case .preVoteRequest: return .preVoteRequest(try voteRequest(&reader))
@@ -64,19 +64,19 @@ extension MessageCodec {
 
     /// A byte of flags; the bits beyond `known` have no meaning yet, and nobody sends them.
     private static func flags(
-        _ reader: inout ByteReader, _ field: StaticString, known: UInt8
+        _ reader: inout WireReader, _ field: StaticString, known: UInt8
     ) throws(WireError) -> UInt8 {
         let value = try reader.uint8(field)
         guard value & ~known == 0 else { throw .invalidValue(field: "\(field)", value: UInt64(value)) }
         return value
     }
 
-    private static func voteReply(_ reader: inout ByteReader) throws(WireError) -> VoteReply {
+    private static func voteReply(_ reader: inout WireReader) throws(WireError) -> VoteReply {
         let flags = try flags(&reader, "granted", known: 3)
         return VoteReply(granted: flags & 1 != 0, isRemoved: flags & 2 != 0)
     }
 
-    private static func heartbeatReply(_ reader: inout ByteReader) throws(WireError) -> HeartbeatReply {
+    private static func heartbeatReply(_ reader: inout WireReader) throws(WireError) -> HeartbeatReply {
         var reply = HeartbeatReply(round: try reader.uint64("heartbeatReply.round"))
         reply.featureLevelMax = try reader.uint16("heartbeatReply.featureLevelMax")
         reply.matched = LogIndex(try reader.uint64("heartbeatReply.matched"))
@@ -87,28 +87,28 @@ extension MessageCodec {
         return reply
     }
 
-    private static func voteRequest(_ reader: inout ByteReader) throws(WireError) -> VoteRequest {
+    private static func voteRequest(_ reader: inout WireReader) throws(WireError) -> VoteRequest {
         let last = try position(&reader, "last.index", "last.term")
         return VoteRequest(last: last, isTransfer: try reader.boolean("isTransfer"))
     }
 
     private static func position(
-        _ reader: inout ByteReader, _ indexField: StaticString, _ termField: StaticString
+        _ reader: inout WireReader, _ indexField: StaticString, _ termField: StaticString
     ) throws(WireError) -> LogPosition {
         let index = LogIndex(try reader.uint64(indexField))
         return LogPosition(index: index, term: Term(try reader.uint64(termField)))
     }
 
-    private static func proposalID(_ reader: inout ByteReader) throws(WireError) -> ProposalID {
+    private static func proposalID(_ reader: inout WireReader) throws(WireError) -> ProposalID {
         let origin = NodeID(try reader.uint64("proposal.origin"))
         return ProposalID(origin: origin, nonce: try reader.uint64("proposal.nonce"))
     }
 
-    private static func payload(_ reader: inout ByteReader, _ field: StaticString) throws(WireError) -> [UInt8] {
+    private static func payload(_ reader: inout WireReader, _ field: StaticString) throws(WireError) -> [UInt8] {
         try reader.bytes(field, count: try reader.count(field, elementBytesMin: 1))
     }
 
-    private static func appendRequest(_ reader: inout ByteReader) throws(WireError) -> AppendRequest {
+    private static func appendRequest(_ reader: inout WireReader) throws(WireError) -> AppendRequest {
         let previous = try position(&reader, "append.previous.index", "append.previous.term")
         let commit = LogIndex(try reader.uint64("append.commit"))
         let count = try reader.count("append.entries", elementBytesMin: entryFixedBytes)
@@ -118,7 +118,7 @@ extension MessageCodec {
         return AppendRequest(previous: previous, entries: entries, commit: commit)
     }
 
-    private static func entry(_ reader: inout ByteReader) throws(WireError) -> Entry {
+    private static func entry(_ reader: inout WireReader) throws(WireError) -> Entry {
         let position = try position(&reader, "entry.index", "entry.term")
         let code = try reader.uint8("entry.kind")
         guard let kind = EntryKind(rawValue: code) else {
@@ -130,7 +130,7 @@ extension MessageCodec {
             payload: try payload(&reader, "entry.payload"))
     }
 
-    private static func appendResult(_ reader: inout ByteReader) throws(WireError) -> AppendReply.Result {
+    private static func appendResult(_ reader: inout WireReader) throws(WireError) -> AppendReply.Result {
         let code = try reader.uint8("appendReply.result")
         switch code {
         case 0:
@@ -145,7 +145,7 @@ extension MessageCodec {
         }
     }
 
-    private static func proposals(_ reader: inout ByteReader) throws(WireError) -> [Proposal] {
+    private static func proposals(_ reader: inout WireReader) throws(WireError) -> [Proposal] {
         let count = try reader.count("forward.proposals", elementBytesMin: proposalFixedBytes)
         var proposals: [Proposal] = []
         proposals.reserveCapacity(count)
@@ -160,7 +160,7 @@ extension MessageCodec {
         return proposals
     }
 
-    private static func forwardRefusal(_ reader: inout ByteReader) throws(WireError) -> ForwardRefusal {
+    private static func forwardRefusal(_ reader: inout WireReader) throws(WireError) -> ForwardRefusal {
         let code = try reader.uint8("forwardRefused.reason")
         guard let reason = RefusalReason(rawValue: code) else {
             throw .invalidValue(field: "forwardRefused.reason", value: UInt64(code))
@@ -172,13 +172,13 @@ extension MessageCodec {
         return ForwardRefusal(proposals: proposals, reason: reason)
     }
 
-    private static func readReply(_ reader: inout ByteReader) throws(WireError) -> ReadReply {
+    private static func readReply(_ reader: inout WireReader) throws(WireError) -> ReadReply {
         let context = try reader.uint64("readReply.context")
         let granted = try reader.boolean("readReply.hasIndex")
         return ReadReply(context: context, index: granted ? LogIndex(try reader.uint64("readReply.index")) : nil)
     }
 
-    private static func snapshotChunk(_ reader: inout ByteReader) throws(WireError) -> SnapshotChunk {
+    private static func snapshotChunk(_ reader: inout WireReader) throws(WireError) -> SnapshotChunk {
         let position = try position(&reader, "snapshotChunk.position.index", "snapshotChunk.position.term")
         let identifier = try reader.uint64("snapshotChunk.identifier")
         let offset = try reader.uint64("snapshotChunk.offsetBytes")
@@ -195,7 +195,7 @@ extension MessageCodec {
             fileDigest: digest, format: format, bytes: try payload(&reader, "snapshotChunk.bytes"))
     }
 
-    private static func snapshotReply(_ reader: inout ByteReader) throws(WireError) -> SnapshotReply {
+    private static func snapshotReply(_ reader: inout WireReader) throws(WireError) -> SnapshotReply {
         let identifier = try reader.uint64("snapshotReply.identifier")
         let next = try reader.uint64("snapshotReply.nextOffsetBytes")
         let installed = try reader.boolean("snapshotReply.installed")

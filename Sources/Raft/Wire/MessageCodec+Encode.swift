@@ -4,7 +4,7 @@ extension MessageCodec {
     /// Encodes a message into memory of exactly `encodedBytes(message, layout:)` bytes. What an older layout does not have
     /// is left out; it reads back as not told.
     static func encode(_ message: Message, layout: UInt8, into target: UnsafeMutableRawBufferPointer) {
-        var writer = ByteWriter(target)
+        var writer = WireWriter(target)
         writer.uint8(type(of: message.body).rawValue)
         writer.uint8(layout)
         writer.uint64(message.from.rawValue)
@@ -36,7 +36,7 @@ extension MessageCodec {
         }
     }
 
-    private static func encode(_ body: MessageBody, layout: UInt8, to writer: inout ByteWriter) {
+    private static func encode(_ body: MessageBody, layout: UInt8, to writer: inout WireWriter) {
         switch body {
         case .preVoteRequest(let request), .voteRequest(let request):
             encode(request.last, to: &writer)
@@ -90,11 +90,11 @@ extension MessageCodec {
         }
     }
 
-    private static func encode(_ reply: VoteReply, to writer: inout ByteWriter) {
+    private static func encode(_ reply: VoteReply, to writer: inout WireWriter) {
         writer.uint8((reply.granted ? 1 : 0) | (reply.isRemoved ? 2 : 0))
     }
 
-    private static func encode(_ reply: HeartbeatReply, to writer: inout ByteWriter) {
+    private static func encode(_ reply: HeartbeatReply, to writer: inout WireWriter) {
         writer.uint64(reply.round)
         writer.uint16(reply.featureLevelMax)
         writer.uint64(reply.matched.rawValue)
@@ -102,17 +102,17 @@ extension MessageCodec {
         writer.uint64(reply.promiseNanoseconds)
     }
 
-    private static func encode(_ position: LogPosition, to writer: inout ByteWriter) {
+    private static func encode(_ position: LogPosition, to writer: inout WireWriter) {
         writer.uint64(position.index.rawValue)
         writer.uint64(position.term.rawValue)
     }
 
-    private static func encode(_ proposal: ProposalID, to writer: inout ByteWriter) {
+    private static func encode(_ proposal: ProposalID, to writer: inout WireWriter) {
         writer.uint64(proposal.origin.rawValue)
         writer.uint64(proposal.nonce)
     }
 
-    private static func encode(_ request: AppendRequest, to writer: inout ByteWriter) {
+    private static func encode(_ request: AppendRequest, to writer: inout WireWriter) {
         encode(request.previous, to: &writer)
         writer.uint64(request.commit.rawValue)
         writer.uint32(UInt32(request.entries.count))
@@ -126,7 +126,7 @@ extension MessageCodec {
         }
     }
 
-    private static func encode(_ reply: AppendReply, to writer: inout ByteWriter) {
+    private static func encode(_ reply: AppendReply, to writer: inout WireWriter) {
         switch reply.result {
         case .matched(let index):
             writer.uint8(0)
@@ -139,7 +139,7 @@ extension MessageCodec {
         }
     }
 
-    private static func encode(_ chunk: SnapshotChunk, to writer: inout ByteWriter) {
+    private static func encode(_ chunk: SnapshotChunk, to writer: inout WireWriter) {
         encode(chunk.position, to: &writer)
         writer.uint64(chunk.identifier)
         writer.uint64(chunk.offsetBytes)

@@ -18,7 +18,7 @@ public struct PeerAdmission: Hashable, Sendable {
     }
 
     /// Why a node that dialled this one is refused; nil when it is not.
-    public func refusal(of hello: Hello) -> Refusal.Reason? {
+    public func refusal(of hello: Hello) -> HandshakeRefusal.Reason? {
         if hello.clusterID != clusterID { return .otherCluster }
         if hello.to != nodeID { return .otherNode }
         if hello.from == nodeID { return .ownID }
@@ -30,7 +30,7 @@ public struct PeerAdmission: Hashable, Sendable {
     ///
     /// Ids are never used twice: one that was used and is no member's belongs to a node that was removed, and a higher
     /// one to a node whose admission this node has not heard of yet. The latter must be let in: it may lead.
-    public func refusal(of peer: NodeID, incarnation: UInt64) -> Refusal.Reason? {
+    public func refusal(of peer: NodeID, incarnation: UInt64) -> HandshakeRefusal.Reason? {
         if peer.rawValue == 0 { return .unknownNode }
         if configuration.wasRemoved(peer) { return .removed }
         guard let member = configuration.member(peer), member.incarnation != 0 else { return nil }

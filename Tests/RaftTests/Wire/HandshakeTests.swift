@@ -25,8 +25,8 @@ struct HandshakeTests {
             .welcome(
                 Welcome(from: NodeID(2), knownRuns: [RunMark(number: .max, mark: 1), RunMark(number: 2, mark: 3)])),
         ]
-        for reason in Refusal.Reason.allCases {
-            frames.append(.refusal(Refusal(reason: reason, from: NodeID(7), protocolVersion: 300)))
+        for reason in HandshakeRefusal.Reason.allCases {
+            frames.append(.refusal(HandshakeRefusal(reason: reason, from: NodeID(7), protocolVersion: 300)))
         }
         for frame in frames { #expect(try HandshakeTests.decode(frame.encode()) == frame) }
     }
@@ -35,7 +35,7 @@ struct HandshakeTests {
     func truncation() {
         let frames: [ControlFrame] = [
             .hello(HandshakeTests.hello), .welcome(Welcome(from: NodeID(3))),
-            .refusal(Refusal(reason: .otherNode, from: NodeID(3))),
+            .refusal(HandshakeRefusal(reason: .otherNode, from: NodeID(3))),
         ]
         for bytes in frames.map({ $0.encode() }) {
             for length in 0..<bytes.count {

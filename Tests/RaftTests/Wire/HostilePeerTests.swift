@@ -153,7 +153,7 @@ struct HostilePeerTests {
         send(try Frame.encode(hello), on: try await puppet.dial(port: node.port))
         try await puppet.closed.wait(for: "end of the connection") { !$0.isEmpty }
         let refusal = ControlFrame.refusal(
-            Refusal(reason: .otherVersion, from: NodeID(1), protocolVersion: Hello.protocolVersion))
+            HandshakeRefusal(reason: .otherVersion, from: NodeID(1), protocolVersion: Hello.protocolVersion))
         #expect(puppet.received.elements == (try Frame.encode(refusal.encode())))
         await node.transport.stop()
     }

@@ -16,7 +16,7 @@ struct PeerAdmissionTests {
     private func reason(
         from: UInt64, to: UInt64 = 1, cluster: [UInt8] = PeerAdmissionTests.cluster, incarnation: UInt64 = 0,
         by admission: PeerAdmission = PeerAdmissionTests.settled
-    ) -> Refusal.Reason? {
+    ) -> HandshakeRefusal.Reason? {
         admission.refusal(
             of: Hello(clusterID: cluster, from: NodeID(from), to: NodeID(to), incarnation: incarnation))
     }
@@ -56,7 +56,9 @@ struct PeerAdmissionTests {
 
     @Test("only refusals that no later try can change are final")
     func finality() {
-        #expect(Refusal.Reason.allCases.filter(\.isFinal) == [.otherDirectory, .removed])
-        for reason in Refusal.Reason.allCases { #expect(!Refusal(reason: reason, from: NodeID(1)).description.isEmpty) }
+        #expect(HandshakeRefusal.Reason.allCases.filter(\.isFinal) == [.otherDirectory, .removed])
+        for reason in HandshakeRefusal.Reason.allCases {
+            #expect(!HandshakeRefusal(reason: reason, from: NodeID(1)).description.isEmpty)
+        }
     }
 }

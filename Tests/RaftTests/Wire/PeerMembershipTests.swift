@@ -17,7 +17,7 @@ struct PeerMembershipTests {
     func wipedDirectory() async throws {
         let host = try await WireNode(1, committed: Self.members(), peers: [:])
         let wiped = try await WireNode(2, incarnation: 23, peers: [1: host.port])
-        let refusal = Refusal(reason: .otherDirectory, from: NodeID(1))
+        let refusal = HandshakeRefusal(reason: .otherDirectory, from: NodeID(1))
         try await wiped.event(.refused(NodeID(1), refusal))
         #expect(refusal.reason.isFinal)
         try await host.event(.rejected(NodeID(2), .otherDirectory))
@@ -32,7 +32,7 @@ struct PeerMembershipTests {
     func removedNode() async throws {
         let host = try await WireNode(1, committed: Self.members(), peers: [:])
         let gone = try await WireNode(3, peers: [1: host.port])
-        try await gone.event(.refused(NodeID(1), Refusal(reason: .removed, from: NodeID(1))))
+        try await gone.event(.refused(NodeID(1), HandshakeRefusal(reason: .removed, from: NodeID(1))))
         await gone.transport.stop()
         await host.transport.stop()
     }
@@ -58,7 +58,7 @@ struct PeerMembershipTests {
         try await host.event(.connected(NodeID(2)))
         host.transport.updateAdmission(committed: Self.members())
         try await host.event(.rejected(NodeID(2), .otherDirectory))
-        try await other.event(.refused(NodeID(1), Refusal(reason: .otherDirectory, from: NodeID(1))))
+        try await other.event(.refused(NodeID(1), HandshakeRefusal(reason: .otherDirectory, from: NodeID(1))))
         await other.transport.stop()
         await host.transport.stop()
     }
@@ -171,7 +171,7 @@ struct PeerMembershipTests {
         second.transport.send(WireNode.beat(2, 1, 2))
         #expect(try await first.messages.wait(for: "an answer") { !$0.isEmpty } == [WireNode.beat(2, 1, 2)])
         try await first.event(.inboundDisconnected(NodeID(2)))
-        try await second.event(.refused(NodeID(1), Refusal(reason: .removed, from: NodeID(1))))
+        try await second.event(.refused(NodeID(1), HandshakeRefusal(reason: .removed, from: NodeID(1))))
         #expect(try await first.transport.statistics.isEmpty)
         await second.transport.stop()
         await first.transport.stop()
@@ -200,7 +200,7 @@ struct PeerMembershipTests {
         await newer.transport.stop()
         later.protocolVersions = 5...6
         let tooNew = try await WireNode(3, peers: [1: host.port], options: later)
-        try await tooNew.event(.refused(NodeID(1), Refusal(reason: .otherVersion, from: NodeID(1))))
+        try await tooNew.event(.refused(NodeID(1), HandshakeRefusal(reason: .otherVersion, from: NodeID(1))))
         await tooNew.transport.stop()
         await host.transport.stop()
     }

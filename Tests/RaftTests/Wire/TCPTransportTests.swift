@@ -151,11 +151,11 @@ struct TCPTransportTests {
         let host = try await WireNode(1, peers: [2: 1])
         let other = try await WireNode(2, cluster: [UInt8](repeating: 9, count: 16), peers: [1: host.port])
         let lost = try await WireNode(2, peers: [5: host.port])
-        let cases: [(WireNode, UInt64, Refusal.Reason)] = [
+        let cases: [(WireNode, UInt64, HandshakeRefusal.Reason)] = [
             (other, 1, .otherCluster), (lost, 5, .otherNode),
         ]
         for (node, target, reason) in cases {
-            try await node.event(.refused(NodeID(target), Refusal(reason: reason, from: NodeID(1))))
+            try await node.event(.refused(NodeID(target), HandshakeRefusal(reason: reason, from: NodeID(1))))
             node.transport.send(WireNode.beat(2, target, 1))
             let statistics = try #require(try await node.transport.statistics.first)
             #expect(!statistics.isConnected && statistics.failedDials >= 1 && statistics.messagesDropped == 1)

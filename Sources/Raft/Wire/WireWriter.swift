@@ -3,7 +3,7 @@
 /// Owns: the write position. Must never: grow, or write past the memory it was given: a size that was computed wrongly
 /// stops the process instead of corrupting it.
 
-public struct ByteWriter {
+public struct WireWriter {
     private let target: UnsafeMutableRawBufferPointer
     public private(set) var offset = 0
 

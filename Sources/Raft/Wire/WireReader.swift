@@ -3,7 +3,7 @@
 /// Owns: the bounds. Every read is checked against what is left before it happens and before anything is allocated.
 /// Must never: trust a length, keep the pointer beyond the call it was made for, or crash whatever the bytes are.
 
-public struct ByteReader {
+public struct WireReader {
     private let bytes: UnsafeRawBufferPointer
     private var offset = 0
 
