@@ -1,6 +1,7 @@
 /// The one place that knows what a majority is (catalogue bug 14), for elections, commits and read rounds alike.
 ///
-/// Owns: quorum arithmetic over `Configuration`, joint (thesis §4.3) included. Must never: see a log, a role, a clock.
+/// This code owns quorum arithmetic over `Configuration`, joint (thesis §4.3) included. It must never see a log, a
+/// role, a clock.
 
 /// Where an election stands.
 public enum VoteOutcome: Hashable, Sendable {
@@ -35,7 +36,7 @@ extension Configuration {
         return count >= nodes.count / 2 + 1
     }
 
-    /// On the stack: this runs for every acknowledgement a leader hears.
+    /// The indexes are kept on the stack, because this runs for every acknowledgement a leader hears.
     private static func majorityIndex(of nodes: [NodeID], _ matchOf: (NodeID) -> LogIndex) -> LogIndex {
         withUnsafeTemporaryAllocation(of: LogIndex.self, capacity: nodes.count) { matches in
             var count = 0

@@ -2,7 +2,7 @@
 /// (thesis §4.1), not when it is committed or applied (catalogue bug 25).
 ///
 /// Every member is a voter, an outgoing voter, both, or else a learner, which receives everything and counts nowhere.
-/// Owns: the sets. Must never: be changed in place; a change makes a new value (`Configuration+Change`).
+/// A configuration must never be changed in place; a change makes a new value (`Configuration+Change`).
 
 public struct Configuration: Hashable, Sendable {
     /// Everybody, ascending by id, each id once.

@@ -1,6 +1,6 @@
 /// Little-endian writing and checked reading for `Configuration+Coding`; consensus has no other bytes of its own.
 ///
-/// Must never: read past the end, or allocate by a count it has not compared with its limit.
+/// The reader must never read past the end, or allocate by a count it has not compared with its limit.
 
 struct ConfigurationWriter {
     private(set) var bytes: [UInt8] = []

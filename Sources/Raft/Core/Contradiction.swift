@@ -4,7 +4,7 @@
 /// nodes crash: each case rests on what a leader of the same or a later term than the one in which this node learned it
 /// must have. So a node that sees one was, or talks to one that was, put back from a copy, or lost what it had synced.
 ///
-/// Owns: the cases and their words. Must never: hold a case that mere delay could explain; the node that finds one stops.
+/// The list must never hold a case that mere delay could explain; the node that finds one stops.
 
 public struct Contradiction: Hashable, Sendable, CustomStringConvertible {
     public enum Finding: Hashable, Sendable {

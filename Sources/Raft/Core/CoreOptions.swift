@@ -26,7 +26,7 @@ public struct CoreOptions: Hashable, Sendable {
     /// cluster must have the same value: it also makes a node wait a whole election timeout after its start before it
     /// votes, because it may have forgotten a leader it heard.
     public var leaseReads: Bool
-    /// By how much two clocks of the cluster may run apart, in parts of a thousand; leases are shortened by it.
+    /// Two clocks of the cluster may run apart by this much, in parts of a thousand; leases are shortened by it.
     public var clockDriftPerThousand: Int
     /// Length of a tick; only leases need it.
     public var tickNanoseconds: UInt64

@@ -22,7 +22,7 @@ public struct CoreStatus: Hashable, Sendable {
     public var role: Role
     public var term: Term
     public var leader: NodeID?
-    /// In force, whether committed or not.
+    /// This configuration is in force, whether committed or not.
     public var configuration: Configuration
     /// Index of the entry that brought it; zero for the one the cluster was founded with.
     public var configurationIndex: LogIndex
@@ -39,7 +39,7 @@ public struct CoreStatus: Hashable, Sendable {
     /// The log starts after this position.
     public var base: LogPosition
     public var durableIndex: LogIndex
-    /// On a leader, one per other member, ascending; elsewhere empty.
+    /// A leader lists every other member, in ascending order; other nodes list none.
     public var peers: [Peer]
     /// Leader only: no members any more, but not yet told so; messages to them still come.
     public var departing: [NodeID]

@@ -12,7 +12,7 @@ public enum Input: Hashable, Sendable {
     case propose([Proposal])
     /// A linearizable read of this node's own client, named by `ReadID`.
     case read(ReadID)
-    /// As `read`, but served under the leader's lease while one holds (thesis §6.4.1), else like `read`.
+    /// This read is served under the leader's lease while one holds (thesis §6.4.1), else like `read`.
     case leaseRead(ReadID)
     /// Monotonic time (it counts also while the machine sleeps), given before the other inputs of a step but read after
     /// they came: a read is judged by it, and must not have come later. Only leases look at it, so a node without lease

@@ -1,8 +1,8 @@
 /// The log as the core sees it: the terms of all of it, the entries of its end.
 ///
-/// Owns: `base`, the term runs of every index after it, and an in-memory tail that is the log's own end, not a copy
-/// that could diverge. Everything not yet applied or not yet durable is always in the tail.
-/// Must never: do work proportional to the log's length, or hold an index twice.
+/// This code owns `base`, the term runs of every index after it, and an in-memory tail that is the log's own end, not a
+/// copy that could diverge. Everything not yet applied or not yet durable is always in the tail. The tail must never do
+/// work proportional to the log's length, or hold an index twice.
 
 public struct LogTail: Sendable {
     /// The log starts after this position.

@@ -1,7 +1,7 @@
 /// One node of the cluster as the replicated configuration knows it.
 ///
-/// Owns: the facts that outlive a process: where a node is reached, which data directory speaks for it, what it is to
-/// become. Must never: hold what only a leader observes (that is `Progress`).
+/// This code owns the facts that outlive a process: where a node is reached, which data directory speaks for it, what
+/// it is to become. It must never hold what only a leader observes (that is `Progress`).
 
 public struct Member: Hashable, Sendable {
     /// More bytes than any host name and port has (RFC 1035 §2.3.4 allows 255 for the name).
@@ -19,7 +19,7 @@ public struct Member: Hashable, Sendable {
     /// A learner that becomes a voter by itself as soon as it has caught up. Survives a change of leader, because it
     /// stands in the configuration.
     public var isJoining: Bool
-    /// With `isJoining`: the voter that leaves in the same change that makes this one a voter.
+    /// While `isJoining` is set, this names the voter that leaves in the same change that makes this one a voter.
     public var replaces: NodeID?
 
     public init(

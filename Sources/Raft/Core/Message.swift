@@ -1,6 +1,6 @@
 /// What nodes say to each other. Closed: a message this version does not know is refused at decoding, never guessed.
 ///
-/// Owns: the shapes. Must never: know how they are framed or carried (see `Raft/Wire`).
+/// Messages must never know how they are framed or carried (see `Raft/Wire`).
 
 /// One message with its sender, receiver and the sender's term.
 public struct Message: Hashable, Sendable {
@@ -134,7 +134,7 @@ public struct HeartbeatReply: Hashable, Sendable {
     public var round: UInt64
     /// The highest feature level this node can follow; the leader raises the cluster's when all can.
     public var featureLevelMax: UInt16
-    /// As in `AppendReply.matched`, in case that answer was lost. Zero: nothing.
+    /// This repeats `AppendReply.matched`, in case that answer was lost. Zero says nothing.
     public var matched: LogIndex
     /// Takes no entries now, but those that a leader needs to lead at all: apply is behind, or storage is low.
     public var hasNoRoom: Bool

@@ -1,7 +1,7 @@
 /// What a leader knows of one peer, and how much it may send it.
 ///
-/// Owns: match and next, the replication state, the in-flight window. Must never: let `match` fall within a term
-/// (invariant 8), or wait for ever (catalogue bug 39: every window has a time-out).
+/// This code owns match and next, the replication state, the in-flight window. It must never let `match` fall within a
+/// term (invariant 8), or wait for ever (catalogue bug 39: every window has a time-out).
 
 public struct Progress: Hashable, Sendable {
     public enum State: String, Sendable {
@@ -42,7 +42,7 @@ public struct Progress: Hashable, Sendable {
     /// Ticks for which the peer has been answering and as good as level with this leader's log.
     var steadyTicks = 0
 
-    /// In `probe`: the one message is under way.
+    /// In `probe`, the one message is under way.
     package var probeOutstanding = false
     /// Ticks without progress although an answer is owed.
     var waitedTicks = 0
@@ -57,7 +57,7 @@ public struct Progress: Hashable, Sendable {
     public internal(set) var storageIsLow = false
     /// Hand-overs to it that came to nothing in this term.
     var failedTransfers = 0
-    /// In `replicate`: end of what had been sent at the last heartbeat but one, and at the last.
+    /// In `replicate`, these are the ends of what had been sent at the last heartbeat but one, and at the last.
     var sentBefore: LogIndex = .zero
     var sentLately: LogIndex = .zero
 

@@ -1,8 +1,8 @@
 /// What a leader does by itself with its configuration while time passes: it measures how far learners are behind,
 /// makes voters of those who wait for it, and fills in what it learned of the members.
 ///
-/// Must never: make a voter of a node that is far behind (catalogue bug 36) or silent, or hurry: everything here may
-/// wait for the next tick.
+/// This code must never make a voter of a node that is far behind (catalogue bug 36) or silent, or hurry: everything
+/// here may wait for the next tick.
 
 /// Rounds of catching up (thesis §4.2.1). A round ends when the peer has what the log held at its start; a peer that
 /// needs no longer than an election timeout for it would, as a voter, not hold up a commit for longer than that.
@@ -29,9 +29,9 @@ package struct CatchUp: Hashable, Sendable {
 }
 
 extension RaftCore {
-    /// Not to be counted on. A peer that never answered is as silent as one that stopped: a new leader that took
-    /// everyone for present entered joint configurations that could never be left (bug 28, in the first moments of a
-    /// term).
+    /// A silent peer is not to be counted on. A peer that never answered is as silent as one that stopped: a new leader
+    /// that took everyone for present entered joint configurations that could never be left (bug 28, in the first
+    /// moments of a term).
     func isSilent(peerAt place: Int) -> Bool {
         !peers[place].hasAnswered || peers[place].silentTicks >= options.electionTimeoutTicks
     }

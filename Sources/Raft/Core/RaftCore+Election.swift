@@ -1,7 +1,7 @@
 /// Elections: PreVote (thesis §9.6), votes, stickiness (§4.2.3), check-quorum (§6.2), changes of role.
 ///
-/// Owns: role, leader, vote and the election timers. Must never: let a vote or a term leave before it is durable, or
-/// let anyone but a voter stand.
+/// This code owns role, leader, vote and the election timers. It must never let a vote or a term leave before it is
+/// durable, or let anyone but a voter stand.
 
 extension RaftCore {
     // MARK: Time

@@ -4,7 +4,7 @@
 /// Both sides measure in monotonic time, never in ticks, which may come late and then in a bunch (catalogue bug 48):
 /// the leader from the moment it *sent* the round, its followers from the later moment they handled it. The leader's
 /// span is the shorter one, by the drift that clocks are allowed.
-/// Owns: the clock, the promise, the rounds. Must never: be looked at by anything that safety of the log depends on.
+/// This code owns the clock, the promise, the rounds. The safety of the log must never depend on them.
 
 struct LeaseRound: Hashable, Sendable {
     var round: UInt64

@@ -1,7 +1,8 @@
 /// Changes of membership on the way through the log (thesis §4.1, §4.3): who may ask, when, and what follows by itself.
 ///
-/// Owns: the configuration history, as entries come and go. Must never: append a configuration before an entry of the
-/// own term is committed (the 2015 barrier, catalogue bug 24) or before the one in force is (invariant 11, bug 26).
+/// This code owns the configuration history, as entries come and go. It must never append a configuration before an
+/// entry of the own term is committed (the 2015 barrier, catalogue bug 24) or before the one in force is (invariant 11,
+/// bug 26).
 
 extension RaftCore {
     // MARK: The log's configurations

@@ -1,7 +1,7 @@
 /// The door for messages: who is listened to, what a term does on arrival, and which part handles what.
 ///
-/// Must never: stop the process for anything a network can deliver. Messages that no correct member sends are dropped
-/// and counted, and told as a `Contradiction` when they prove that some disk is older than it was.
+/// This code must never stop the process for anything a network can deliver. Messages that no correct member sends are
+/// dropped and counted, and told as a `Contradiction` when they prove that some disk is older than it was.
 
 extension RaftCore {
     /// Terms and indexes beyond this cannot be reached in practice; refusing them keeps arithmetic from overflowing.
@@ -119,7 +119,7 @@ extension RaftCore {
         return bound != 0 && bound != message.incarnation
     }
 
-    /// By a committed configuration, so that nothing brings the node back: ids are not used twice.
+    /// Only a committed configuration counts, so that nothing brings the node back: ids are not used twice.
     private func wasRemoved(_ node: NodeID) -> Bool {
         !configuration.isMember(node) && history.committed.configuration.wasRemoved(node)
     }

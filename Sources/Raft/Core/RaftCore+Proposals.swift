@@ -1,7 +1,7 @@
 /// Proposals: appended by the leader, forwarded by followers, refused with a reason by everyone else.
 ///
-/// Must never: propose anything twice (catalogue bug 70). A refusal is a promise that nothing was appended; silence
-/// leaves the outcome open, and only the proposer's own apply closes it.
+/// This code must never propose anything twice (catalogue bug 70). A refusal is a promise that nothing was appended;
+/// silence leaves the outcome open, and only the proposer's own apply closes it.
 
 extension RaftCore {
     mutating func propose(_ proposals: [Proposal]) {

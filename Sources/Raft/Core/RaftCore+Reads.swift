@@ -1,8 +1,8 @@
 /// Linearizable reads by ReadIndex (thesis §6.4): the leader proves that it still leads by one heartbeat round shared
 /// by all reads that wait, then answers with its commit index.
 ///
-/// Owns: the queues of reads. Must never: answer before an entry of the own term is committed (catalogue bugs 45, 46),
-/// or with a round that began before the read came (invariant 10).
+/// This code owns the queues of reads. It must never answer before an entry of the own term is committed (catalogue
+/// bugs 45, 46), or with a round that began before the read came (invariant 10).
 
 /// A follower's question, standing for all reads that wait there.
 package struct RemoteRead: Hashable, Sendable {
@@ -13,7 +13,7 @@ package struct RemoteRead: Hashable, Sendable {
 /// A name under which a follower asked: an answer to it serves the reads that had come by then.
 package struct AskedName: Hashable, Sendable {
     package var context: UInt64
-    /// So many of the asked reads, from the first on.
+    /// The name covers so many of the asked reads, from the first on.
     package var readCount: Int
 }
 

@@ -1,7 +1,8 @@
 /// The leader's side of replication: what to send to whom, what answers mean, when entries are committed.
 ///
-/// Owns: `peers` and the leader's commit rule. Must never: send entries that do not follow `previous` directly
-/// (catalogue bugs 12, 13), commit by counting an entry of another term (bug 10), or count anyone but voters (bug 15).
+/// This code owns `peers` and the leader's commit rule. It must never send entries that do not follow `previous`
+/// directly (catalogue bugs 12, 13), commit by counting an entry of another term (bug 10), or count anyone but voters
+/// (bug 15).
 
 extension RaftCore {
     // MARK: Time
@@ -119,7 +120,7 @@ extension RaftCore {
         return true
     }
 
-    /// To a peer without room: what it takes all the same, and nothing that it would only refuse.
+    /// A peer without room is sent what it takes all the same, and nothing that it would only refuse.
     private mutating func sendEssential(toPeerAt place: Int) -> Bool {
         let entries = essentialEntries(from: peers[place].next)
         guard let first = entries.first, !peers[place].inflight.isFull(for: first.costBytes) else { return false }

@@ -1,8 +1,8 @@
 /// Catching up a peer from below the in-memory tail (disk reads, snapshots), and what an installed snapshot or a
 /// compaction does to the own log.
 ///
-/// Must never: move a state machine backwards (catalogue bugs 55, 56), or keep entries behind a snapshot that does not
-/// match them (bug 30, invariant 14).
+/// This code must never move a state machine backwards (catalogue bugs 55, 56), or keep entries behind a snapshot that
+/// does not match them (bug 30, invariant 14).
 
 extension RaftCore {
     // MARK: Leader

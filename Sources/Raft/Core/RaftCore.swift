@@ -1,7 +1,7 @@
 /// Raft (Ongaro's dissertation, 2014) as a pure function of its inputs: `step` takes what happened and says what to do.
 ///
-/// Owns: all consensus state of one node, by value. Must never: do I/O, read a clock, wait, log, or iterate over a
-/// hashed collection; time comes as ticks, chance from the seed, storage as messages.
+/// This code owns all consensus state of one node, by value. It must never do I/O, read a clock, wait, log, or iterate
+/// over a hashed collection; time comes as ticks, chance from the seed, storage as messages.
 ///
 /// Within one call every input is handled first; then `finish` commits, starts read rounds, sends appends and asks for
 /// at most one durable write. Feeding many inputs at once therefore makes one write and one broadcast of them.
@@ -11,7 +11,7 @@
 public struct RaftCore: Sendable {
     public let nodeID: NodeID
     public let options: CoreOptions
-    /// In force: the newest in the log, whether committed or not.
+    /// The configuration in force is the newest in the log, whether committed or not.
     public internal(set) var configuration: Configuration
     package internal(set) var history: ConfigurationHistory
     package internal(set) var standing = OwnStanding()
@@ -265,7 +265,7 @@ public struct RaftCore: Sendable {
         askForRefusedEntries()
     }
 
-    /// From [T, 2T), and T later for each reason why another voter would make the better leader.
+    /// The deadline is drawn from [T, 2T), and T later for each reason why another voter would make the better leader.
     mutating func drawElectionDeadline() {
         electionDeadlineTicks = options.electionTimeoutTicks + random.next(below: options.electionTimeoutTicks)
         if standing.hasLowerPriority { electionDeadlineTicks += options.electionTimeoutTicks }

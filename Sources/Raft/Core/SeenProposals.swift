@@ -2,8 +2,8 @@
 /// delivers twice does not put a command into the log twice (catalogue bug 70).
 ///
 /// Relies on two promises: a nonce grows with every proposal, and by more than a window with every run of its node; and
-/// a leader takes up only what was forwarded to it in its own term. Owns: a window of `windowCount` proposals. Must
-/// never: call something new that it cannot tell from a repetition; what lies before the window counts as seen.
+/// a leader takes up only what was forwarded to it in its own term. This code owns a window of `windowCount` proposals.
+/// It must never call something new that it cannot tell from a repetition; what lies before the window counts as seen.
 package struct SeenProposals: Hashable, Sendable {
     static let windowCount: UInt64 = 16_384
 

@@ -1,7 +1,7 @@
 /// Keeps nodes from starting on a directory while it is read, without writing anything there.
 ///
-/// Owns: a shared lock on the file that a running node locks for itself. Must never: create that file; a copy without it is
-/// nobody's.
+/// This code owns a shared lock on the file that a running node locks for itself. It must never create that file; a
+/// copy without it is nobody's.
 
 import Glibc
 

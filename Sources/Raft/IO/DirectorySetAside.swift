@@ -1,6 +1,6 @@
 /// Puts a whole data directory aside under another name, for a node that is to begin anew.
 ///
-/// Owns: the rename. Must never: delete or change anything in the directory: it may hold the last copy of something.
+/// This code must never delete or change anything in the directory: it may hold the last copy of something.
 
 import Glibc
 

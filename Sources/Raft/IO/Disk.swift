@@ -1,7 +1,7 @@
 /// The disk as the log and the snapshot store see it: one flat directory of files, with errors that name what failed.
 ///
-/// Owns: the protocols. `PosixDisk` is the real one, `MemoryDisk` the twin that can crash, tear, fail and fill up.
-/// Must never: retry, hide or reinterpret an error; after a failed sync the caller stops the process (fsyncgate).
+/// `PosixDisk` is the real disk, and the simulator's `MemoryDisk` is the twin that can crash, tear, fail and fill up. A
+/// disk must never retry, hide or reinterpret an error; after a failed sync the caller stops the process (fsyncgate).
 
 public struct DiskError: Error, Hashable, Sendable, CustomStringConvertible {
     public enum Operation: String, Sendable {
@@ -58,7 +58,7 @@ public enum DiskOpenMode: Sendable {
 
 /// One directory.
 public protocol Disk: AnyObject, Sendable {
-    /// For messages only.
+    /// The path is used in messages only.
     var path: String { get }
     /// Names of the files in it, ascending.
     func list() throws(DiskError) -> [String]

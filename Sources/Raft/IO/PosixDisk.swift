@@ -1,7 +1,7 @@
 /// A real directory behind the `Disk` protocol.
 ///
-/// Owns: the directory's descriptor and, unless opened only to look, the lock that keeps a second process out.
-/// Must never: touch anything outside its directory, retry, or hide an error.
+/// This code owns the directory's descriptor and, unless opened only to look, the lock that keeps a second process out.
+/// It must never touch anything outside its directory, retry, or hide an error.
 
 import Glibc
 

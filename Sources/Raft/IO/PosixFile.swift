@@ -1,6 +1,7 @@
 /// One open file of a `PosixDisk`.
 ///
-/// Owns: the file descriptor. Must never: retry anything but an interrupted call, or report less than the whole write.
+/// This code owns the file descriptor. It must never retry anything but an interrupted call, or report less than the
+/// whole write.
 
 import Glibc
 import Synchronization

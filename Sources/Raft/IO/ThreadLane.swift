@@ -1,8 +1,9 @@
 /// A lane on a thread of its own: for work that blocks (fsync, SQLite) and must not hold up an event loop.
 ///
-/// Owns: one POSIX thread and its queue. Work is taken in batches: one lock and at most one wake-up for everything that
-/// piled up meanwhile. Must never: run work inline, block in `submit`, or lose work that was submitted before `stop`.
-/// The queue itself has no limit; whoever submits bounds what it has under way, in bytes (see `Node`).
+/// This code owns one POSIX thread and its queue. Work is taken in batches: one lock and at most one wake-up for
+/// everything that piled up meanwhile. The lane must never run work inline, block in `submit`, or lose work that was
+/// submitted before `stop`. The queue itself has no limit; whoever submits bounds what it has under way, in bytes (see
+/// `Node`).
 
 import Dispatch
 import Synchronization

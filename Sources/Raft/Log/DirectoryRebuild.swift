@@ -2,7 +2,7 @@
 /// id and with an incarnation of its own. It then joins as a learner that replaces the old id, and gets everything from
 /// its peers; the old id, whose votes may be lost, never comes back (catalogue bug 9).
 ///
-/// Owns: the order of the steps. Must never: reuse an id, or delete what was there.
+/// This code must never reuse an id, or delete what was there.
 
 public enum DirectoryRebuild {
     public struct Outcome: Hashable, Sendable {

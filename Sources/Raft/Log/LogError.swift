@@ -1,6 +1,6 @@
 /// What can go wrong with the log, in words that name file, byte offset and index.
 ///
-/// Owns: the error vocabulary of the log room. Must never: be shown without the place it happened at.
+/// An error must never be shown without the place it happened at.
 
 public enum LogError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The disk refused an operation.

@@ -1,7 +1,7 @@
 /// Looks at a log without touching it: what `mneme log inspect` prints.
 ///
-/// Owns: the walk over all segments, also over those that recovery would refuse. Must never: write, lock, or judge by
-/// other rules than a start does: the verdict comes from `LogReplay` itself.
+/// This code owns the walk over all segments, also over those that recovery would refuse. It must never write, lock, or
+/// judge by other rules than a start does: the verdict comes from `LogReplay` itself.
 
 public enum LogInspector {
     public enum Detail: Sendable, Comparable {

@@ -1,7 +1,7 @@
 /// The steps from a directory to a log that may be written: identity, replay, repair of an interrupted write.
 ///
-/// Owns: the only writes that recovery makes: zeroing the place of an interrupted batch and writing the last batch again.
-/// Must never: make them before the whole log was verified.
+/// This code owns the only writes that recovery makes: zeroing the place of an interrupted batch and writing the last
+/// batch again. It must never make them before the whole log was verified.
 
 struct LogOpening {
     let disk: any Disk

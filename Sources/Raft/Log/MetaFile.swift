@@ -1,6 +1,6 @@
 /// The file `meta`, which says whose log a directory holds.
 ///
-/// Owns: its bytes. Must never: be rewritten once it exists.
+/// The file `meta` must never be rewritten once it exists.
 
 /// `meta`: magic 8 · version 4 · zero 4 · cluster 16 · node 8 · incarnation 8 · zero 12 · CRC32C 4.
 enum MetaFile {

@@ -1,6 +1,7 @@
 /// Turns the records of one group commit into the one buffer that is written with one call.
 ///
-/// Owns: the order of bytes inside a batch. Must never: grow its buffer while encoding; the size is known before.
+/// This code owns the order of bytes inside a batch. It must never grow its buffer while encoding; the size is known
+/// before.
 
 struct RecordBatch {
     private(set) var records: [LogRecord] = []

@@ -1,7 +1,7 @@
 /// The first page of every segment file: where it stands in the log, and the salt that makes its checksums its own.
 ///
-/// Owns: the bytes of that page. Must never: change after the file was renamed into place. The page is the truth about
-/// a segment; the file name only repeats two of its fields for people (catalogue bug 65).
+/// The page must never change after the file was renamed into place. The page is the truth about a segment; the file
+/// name only repeats two of its fields for people (catalogue bug 65).
 
 struct SegmentHeader: Hashable, Sendable {
     /// Grows by one from segment to segment, without gaps.

@@ -1,6 +1,6 @@
 /// Reads one segment from its header to the first thing that is not a valid record, and describes what stands there.
 ///
-/// Owns: telling valid records from everything else. Must never: decide what an invalid one means (`RecoveryTable`
+/// This code tells valid records from everything else. It must never decide what an invalid one means (`RecoveryTable`
 /// does), or change a byte.
 
 struct ScannedRecord: Sendable {

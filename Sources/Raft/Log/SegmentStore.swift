@@ -1,7 +1,8 @@
 /// Makes segment files: zero-filled, prepared ahead of need, renamed into place only when complete.
 ///
-/// Owns: the files prepared: a spare, and the reserve by which votes and truncations still find room on a disk that
-/// somebody else has filled. Must never: let a file with a segment's name exist before its header page is durable.
+/// This code owns the files prepared: a spare, and the reserve by which votes and truncations still find room on a disk
+/// that somebody else has filled. It must never let a file with a segment's name exist before its header page is
+/// durable.
 
 import Failpoint
 import Synchronization

@@ -3,8 +3,8 @@
 /// A log that meets the end of the disk in the middle of an append has to end the process. Long before that the node
 /// refuses what is new; what it accepted, its votes and its truncations go on into the segments that are ready.
 ///
-/// Owns: the two marks, and the state between them. Must never: call the space enough while it is only just more than too
-/// little, or ask the disk itself.
+/// This code owns the two marks, and the state between them. It must never call the space enough while it is only just
+/// more than too little, or ask the disk itself.
 struct StorageWatch: Hashable, Sendable {
     let lowMarkBytes: UInt64
     let roomMarkBytes: UInt64

@@ -1,6 +1,6 @@
 /// Appending: requests become records, records become one write and one sync.
 ///
-/// Owns: the way into the log. Must never: report success before the sync that covers it, or go on after an error.
+/// This code must never report success before the sync that covers it, or go on after an error.
 import Failpoint
 
 extension WriteAheadLog {

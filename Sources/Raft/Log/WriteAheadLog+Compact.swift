@@ -1,7 +1,7 @@
 /// Cutting the front of the log off once the state machine's checkpoint covers it.
 ///
-/// Owns: the removal of files. Must never: remove one before the record that makes it superfluous is durable, or out of
-/// order: oldest first, each removal durable before the next (catalogue bugs 60, 64).
+/// This code owns the removal of files. It must never remove one before the record that makes it superfluous is
+/// durable, or out of order: oldest first, each removal durable before the next (catalogue bugs 60, 64).
 import Failpoint
 
 extension WriteAheadLog {

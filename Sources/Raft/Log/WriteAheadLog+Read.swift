@@ -1,6 +1,6 @@
 /// Reading entries back, for followers that lag and for the start of a node.
 ///
-/// Owns: the verified way out of the log. Must never: return an entry whose checksum, index or place is wrong.
+/// This code must never return an entry whose checksum, index or place is wrong.
 
 extension WriteAheadLog {
     /// Entries `from`…`through`, cut after `bytesMax` bytes (`Entry.costBytes`); the first one is always included.

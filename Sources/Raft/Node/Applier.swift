@@ -2,8 +2,8 @@ import Failpoint
 
 /// Feeds committed entries to the state machine, many in one transaction, and tells who waits for them.
 ///
-/// Owns: the order of apply and snapshot installation, on the apply lane; one queue carries both (catalogue bug 56).
-/// Must never: apply an index twice or out of order; go on after the state machine failed.
+/// This code owns the order of apply and snapshot installation, on the apply lane; one queue carries both (catalogue
+/// bug 56). It must never apply an index twice or out of order, or go on after the state machine failed.
 final class Applier: @unchecked Sendable {
     // Sendable: the variables are touched only on `lane`; everything else is Sendable.
     enum Work: Sendable {

@@ -1,11 +1,11 @@
 /// Makes a cluster of one out of what a node of another cluster left: its whole log is applied, and a new log begins where
 /// that one ended.
 ///
-/// Owns: the order of the steps. Must never: run on anything but a copy of that node's directory, or go on with its
-/// identity: the old cluster may still be there.
+/// This code must never run on anything but a copy of that node's directory, or go on with its identity: the old
+/// cluster may still be there.
 
 public struct ClusterRefounding {
-    /// Of the new cluster.
+    /// The new cluster gets this id.
     public var clusterID: [UInt8]
     public var member: Member
     public var logOptions: LogOptions
@@ -34,7 +34,7 @@ public struct ClusterRefounding {
     ///
     /// - Parameters:
     ///   - disk: the directory of the old log.
-    ///   - incarnation: of the new one.
+    ///   - incarnation: names the new directory.
     /// - Returns: where the new log begins.
     public func settle(
         disk: any Disk, machine: any ReplicatedStateMachine, incarnation: UInt64

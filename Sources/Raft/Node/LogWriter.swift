@@ -2,9 +2,9 @@ import Failpoint
 
 /// Makes the core's persist requests durable, in order, many with one sync (group commit).
 ///
-/// Owns: the write-ahead log and the watch over its free space, on the log lane. While one sync runs, later requests queue
-/// up and share the next one. Must never: report a request before the sync that covers it returned; retry a failed write;
-/// write anywhere else.
+/// This code owns the write-ahead log and the watch over its free space, on the log lane. While one sync runs, later
+/// requests queue up and share the next one. The writer must never report a request before the sync that covers it
+/// returned, retry a failed write, or write anywhere else.
 final class LogWriter: @unchecked Sendable {
     // Sendable: the variables and `wal` are touched only on `lane`, but for `wal.prepareSpare`, which is made for any, and
     // `nextCheckNanoseconds`, which only the core lane touches; everything else is Sendable itself.
@@ -109,14 +109,14 @@ final class LogWriter: @unchecked Sendable {
 
     // MARK: Space
 
-    /// Core lane: has the free space looked at about once a second, also while nothing is written.
+    /// The core lane calls this to have the free space looked at about once a second, also while nothing is written.
     func tick(nowNanoseconds now: UInt64) {
         guard now >= nextCheckNanoseconds else { return }
         nextCheckNanoseconds = now &+ Self.checkIntervalNanoseconds
         submit([.checkStorage])
     }
 
-    /// Log lane, at the start: looks at the disk and has the first segment files made.
+    /// At the start, the log lane looks at the disk and has the first segment files made.
     func prepareSpare() { checkStorage() }
 
     /// Asking the file system for its free space is no I/O, so it happens here and not on the background lane, which may

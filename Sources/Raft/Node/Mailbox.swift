@@ -3,7 +3,7 @@ import Synchronization
 /// The one door into the core lane: everything that happens elsewhere is put here, and the lane is woken once per batch.
 ///
 /// A hop to another thread costs microseconds, so what arrives while the lane is busy or not yet awake rides along.
-/// Must never: run anything itself, or reorder events of one sender.
+/// The mailbox must never run anything itself, or reorder events of one sender.
 
 /// What reaches the core lane from outside.
 enum NodeEvent: Sendable {

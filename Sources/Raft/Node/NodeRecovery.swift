@@ -1,7 +1,7 @@
 /// Starts a node from what its disk holds: opens the log, compares it with the state machine, loads the tail.
 ///
-/// Owns: the decision whether log and state machine belong together. Must never: repair by guessing; where the two
-/// contradict each other the node refuses to start and says which index of which is wrong.
+/// This code owns the decision whether log and state machine belong together. It must never repair by guessing; where
+/// the two contradict each other the node refuses to start and says which index of which is wrong.
 
 public struct RecoveredNode {
     public var wal: WriteAheadLog
@@ -21,7 +21,7 @@ public enum NodeRecoveryError: Error, Sendable, CustomStringConvertible {
     /// The configuration that the state machine holds cannot be read, or is later than what it has applied.
     case configuration(index: LogIndex, problem: String)
 
-    /// Not to put back an older copy, which would have forgotten votes and acknowledgements.
+    /// The advice is never to put back an older copy, which would have forgotten votes and acknowledgements.
     private static let wayOut =
         "Rebuild the node from its peers: mneme recover --from-peers URL --data-dir DIR sets the directory aside"
 

@@ -6,8 +6,8 @@
 ///  2. n4 joins, and hears of n3 for the first time. n3 finds n4, while n1 and n2 are out of its reach.
 ///  3. With n3's vote and acknowledgements n4 would lead and commit, by promises that n3 has forgotten.
 ///
-/// Owns: the file `peer-marks`. Must never: drop a run before the directory has shown that it follows from it, or believe
-/// that it does because another node says so.
+/// This code owns the file `peer-marks`. It must never drop a run before the directory has shown that it follows from
+/// it, or believe that it does because another node says so.
 
 /// A run of some data directory.
 public struct KnownRun: Hashable, Sendable {
@@ -28,7 +28,7 @@ public struct PeerMarks: Hashable, Sendable {
     static let name = "peer-marks"
     /// More directories than a cluster has members and former members in years; the lowest ids go first.
     public static let runsMax = 256
-    /// Of one directory. More than one are left only where somebody let an older copy in.
+    /// This many runs of one directory are kept. More than one are left only where somebody let an older copy in.
     public static let runsOfDirectoryMax = 4
     private static let passedMax = 64
     private static let wordsPerItem = 4

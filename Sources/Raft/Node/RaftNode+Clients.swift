@@ -28,8 +28,9 @@ extension RaftNode {
         if mailbox.put({ $0.reads.append(id) }) { wake() }
     }
 
-    /// As `readBarrier`, but on a leader that holds a lease it completes without asking anybody (thesis §6.4.1). Without
-    /// lease reads in `CoreOptions`, on a follower, or when the lease is over, it is the same as `readBarrier`.
+    /// This works as `readBarrier`, but on a leader that holds a lease it completes without asking anybody (thesis
+    /// §6.4.1). Without lease reads in `CoreOptions`, on a follower, or when the lease is over, it is the same as
+    /// `readBarrier`.
     public func leaseRead(timeoutNanoseconds: UInt64, _ complete: @escaping @Sendable (ReadResult) -> Void) {
         let deadline = clock.monotonicNanoseconds() &+ timeoutNanoseconds
         guard let id = waiters.addRead(deadlineNanoseconds: deadline, complete) else { return }

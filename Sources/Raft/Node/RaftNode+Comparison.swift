@@ -2,7 +2,8 @@
 /// another one after the same entry stops.
 ///
 /// Terms alone do not show every difference: nodes that were all put back from older copies use terms a second time, for
-/// other entries. Must never: compare states of different entries, or let a difference pass because it is small.
+/// other entries. This code must never compare states of different entries, or let a difference pass because it is
+/// small.
 extension RaftNode {
     /// Heartbeats come from leaders only.
     func withState(_ message: RaftMessage) -> RaftMessage {

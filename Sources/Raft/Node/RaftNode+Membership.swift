@@ -1,6 +1,6 @@
 /// Changes of the cluster itself, and of who leads it. Any thread.
 ///
-/// Must never: decide whether a change is right; that is the leader's task, which may be another node.
+/// This code must never decide whether a change is right; that is the leader's task, which may be another node.
 extension RaftNode {
     /// Asks the leader, whoever it is, for `change`. `.applied` once the configuration entry it caused is applied here:
     /// for a change of voters that is the joint one; the leader goes on to the final one by itself. `.refused` says why

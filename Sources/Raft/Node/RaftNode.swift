@@ -2,9 +2,10 @@ import Synchronization
 
 /// Drives one core: feeds it what arrives, carries out what it asks, and answers those who wait.
 ///
-/// Owns: the core, on the core lane; the log writer, the applier and the snapshot transfers around it. One turn of the
-/// core lane takes everything that arrived, steps the core through it, and crosses to each other lane at most once.
-/// Must never: block the core lane on disk or state machine, or let anything but its own lane touch the core.
+/// This code owns the core, on the core lane; the log writer, the applier and the snapshot transfers around it. One
+/// turn of the core lane takes everything that arrived, steps the core through it, and crosses to each other lane at
+/// most once. The node must never block the core lane on disk or state machine, or let anything but its own lane touch
+/// the core.
 ///
 /// The way of a write, with the lanes in brackets:
 /// 1. [caller] `propose` compresses the command, registers a waiter, puts the proposal into the mailbox.
@@ -266,7 +267,7 @@ public final class RaftNode: @unchecked Sendable {
         if node == lastLeader, term == lastTerm { contactNanoseconds = clock.monotonicNanoseconds() }
     }
 
-    /// Core lane, within a turn: `input` together with what waits before it.
+    /// Within a turn, the core lane steps through `input` together with what waits before it.
     func step(_ input: Input) {
         inputs.append(input)
         stepCore()
@@ -365,8 +366,8 @@ public final class RaftNode: @unchecked Sendable {
 
 }
 
-/// Lets the log writer and the applier, which the node owns, reach the node. The circle of owners that makes is opened
-/// when the node stops; a weak reference instead would make every other one to the node slower.
+/// The log writer and the applier, which the node owns, reach the node through this object. That is a reference cycle,
+/// which the node breaks when it stops. A weak reference would make every other reference to the node slower.
 private final class CoreDoor: Sendable {
     private let mailbox: Mailbox
     private let node = Mutex<RaftNode?>(nil)

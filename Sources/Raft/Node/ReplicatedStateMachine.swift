@@ -1,7 +1,7 @@
 /// What consensus needs from the thing it replicates. Raft sees commands, outcomes and snapshots as bytes.
 ///
-/// Owns: the protocol and its plain values. Must never: say what a command means. Apply must be deterministic: the same
-/// entries give the same bytes in every replicated table, the same outcomes and the same digest on every node.
+/// The protocol must never say what a command means. Apply must be deterministic: the same entries give the same bytes
+/// in every replicated table, the same outcomes and the same digest on every node.
 
 public struct AppliedPosition: Hashable, Sendable {
     public var position: LogPosition
@@ -162,6 +162,6 @@ extension ReplicatedStateMachine {
 
     public var snapshotFormatsRead: ClosedRange<UInt16> { 1...1 }
 
-    /// For a state machine that keeps nothing of a broken transfer.
+    /// This default suits a state machine that keeps nothing of a broken transfer.
     public func beginIncoming(identifier: UInt64, content: IncomingSnapshot) throws(StateMachineError) -> UInt64 { 0 }
 }

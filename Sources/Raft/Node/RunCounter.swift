@@ -1,7 +1,7 @@
 /// Counts the runs of a node durably: every start gets a number greater than all before it.
 ///
 /// Proposal ids are built on it, so that neither an old log entry nor a late message of an earlier run is taken for one
-/// of this run. Owns: the file `runs`. Must never: hand out a number before it is on the disk.
+/// of this run. This code owns the file `runs`. It must never hand out a number before it is on the disk.
 public enum RunCounter {
     static let name = "runs"
     private static let temporaryName = "runs.new"
@@ -15,7 +15,7 @@ public enum RunCounter {
 
     /// The next number. Throws when the file is damaged, or missing beside a log that was in use: guessing could
     /// repeat a number.
-    /// - Parameter incarnation: of the directory; decides its first number, which is 1 for zero.
+    /// - Parameter incarnation: names the directory and decides its first number, which is 1 for zero.
     public static func next(disk: any Disk, incarnation: UInt64 = 0) throws(DiskError) -> UInt32 {
         var last = UInt32(truncatingIfNeeded: incarnation % firstMax)
         if try !disk.exists(name) {

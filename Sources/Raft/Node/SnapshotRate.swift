@@ -1,6 +1,6 @@
 /// Bounds how fast snapshots are read and sent, over all peers together: a token bucket.
 ///
-/// Owns: the tokens. Must never: read a clock; time is given.
+/// This code must never read a clock; time is given.
 struct SnapshotRate: Hashable, Sendable {
     /// Slower than this, a single piece would take longer than a transfer may stand still.
     static let bytesPerSecondMin = 64 << 10

@@ -2,8 +2,8 @@
 /// installed on the apply lane. What is stored durably outlives the transfer and the process: a later transfer of the
 /// same file goes on behind it.
 ///
-/// Owns: the progress of the one transfer under way, on the core lane. Must never: accept a piece out of order, of
-/// another snapshot or with a wrong checksum; acknowledge a piece before it is stored.
+/// This code owns the progress of the one transfer under way, on the core lane. It must never accept a piece out of
+/// order, of another snapshot or with a wrong checksum, or acknowledge a piece before it is stored.
 struct SnapshotReceiver {
     struct Incoming: Equatable {
         var from: NodeID
@@ -24,7 +24,7 @@ struct SnapshotReceiver {
         case install(identifier: UInt64, content: IncomingSnapshot)
         case reply(to: NodeID, SnapshotReply)
         case discard(identifier: UInt64)
-        /// For people.
+        /// The text is meant for people.
         case problem(String)
     }
 

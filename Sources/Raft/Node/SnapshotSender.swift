@@ -2,8 +2,9 @@
 /// piece, each asked for by the receiver.
 ///
 /// One copy serves all peers that wait at the same time, and is kept for a while after a transfer broke off: a peer that
-/// comes back goes on where it stopped, which it can only with the same file. Owns: the progress of each transfer, on the
-/// core lane. Must never: hold more than one piece per peer in memory, or block apply, append or another peer.
+/// comes back goes on where it stopped, which it can only with the same file. This code owns the progress of each
+/// transfer, on the core lane. It must never hold more than one piece per peer in memory, or block apply, append or
+/// another peer.
 struct SnapshotSender {
     struct Transfer {
         enum Stage: Equatable {

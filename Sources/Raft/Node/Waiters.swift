@@ -2,8 +2,9 @@ import Synchronization
 
 /// Who waits for a proposal to be applied here, or for a read to be safe here.
 ///
-/// Owns: the two tables and their deadlines; shared by callers, the core lane and the apply lane behind one lock that is
-/// taken once per batch. Must never: complete a waiter twice, or hold the lock while completing one.
+/// This code owns the two tables and their deadlines; they are shared by callers, the core lane and the apply lane
+/// behind one lock that is taken once per batch. It must never complete a waiter twice, or hold the lock while
+/// completing one.
 
 /// How a proposal ended, as far as this node knows.
 public enum ProposalResult: Sendable, Equatable {
@@ -120,17 +121,18 @@ final class Waiters: Sendable {
         return refusal == nil ? ReadID(id) : nil
     }
 
-    /// Core lane: these proposals were appended or forwarded in `term`.
+    /// The core lane reports that these proposals were appended or forwarded in `term`.
     func handedOn(_ proposals: [Proposal], term: Term) {
         state.withLock { state in
             for proposal in proposals { state.setTerm(term, nonce: proposal.id.nonce) }
         }
     }
 
-    /// Apply lane: `entries` are applied with these outcomes. The first entry of a later term also settles what was
-    /// handed on before that term and is not applied: terms never decrease along the log and a leader takes up only what
-    /// was forwarded in its own term, so it can never be applied any more. It may safely be proposed again. For the same
-    /// reason an entry of another term than its waiter's is not that waiter's, whatever its number says.
+    /// The apply lane reports that `entries` are applied with these outcomes. The first entry of a later term also
+    /// settles what was handed on before that term and is not applied: terms never decrease along the log and a leader
+    /// takes up only what was forwarded in its own term, so it can never be applied any more. It may safely be proposed
+    /// again. For the same reason an entry of another term than its waiter's is not that waiter's, whatever its number
+    /// says.
     func applied(entries: ArraySlice<Entry>, outcomes: [[UInt8]]) {
         guard let last = entries.last else { return }
         var done: [(ProposalWaiter, ProposalResult)] = []
@@ -152,7 +154,8 @@ final class Waiters: Sendable {
         for (waiter, result) in reads { waiter.complete(result) }
     }
 
-    /// Apply lane: a snapshot through `position` was installed. What was handed on up to its term may be in it or not.
+    /// The apply lane reports that a snapshot through `position` was installed. What was handed on up to its term may
+    /// be in it or not.
     func installed(through position: LogPosition) {
         let (proposals, reads) = state.withLock { state in
             state.appliedTerm = max(state.appliedTerm, position.term)
@@ -164,7 +167,8 @@ final class Waiters: Sendable {
         for (waiter, result) in reads { waiter.complete(result) }
     }
 
-    /// In the order of their nonces, so that a simulated run completes them in the same order every time.
+    /// Waiters are removed in the order of their nonces, so that a simulated run completes them in the same order every
+    /// time.
     private static func remove(_ state: inout State, handedOnBefore term: Term) -> [ProposalWaiter] {
         let late = state.proposals.filter { $0.value.term.map { $0 < term } ?? false }
         return late.keys.sorted().compactMap { state.remove(nonce: $0) }
@@ -188,8 +192,8 @@ final class Waiters: Sendable {
         state.withLock { ($0.proposals.count, !$0.parked.isEmpty) }
     }
 
-    /// Core lane: leadership was confirmed for `reads`; they may go as soon as `index` is applied (invariant 10).
-    /// Returns whether any has to wait for that.
+    /// The core lane reports that leadership was confirmed for `reads`; they may go as soon as `index` is applied
+    /// (invariant 10). Returns whether any has to wait for that.
     func readReady(_ reads: [ReadID], index: LogIndex) -> Bool {
         let done = state.withLock { state -> [(ReadWaiter, ReadResult)]? in
             if index <= state.applied {

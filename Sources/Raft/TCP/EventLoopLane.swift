@@ -1,7 +1,7 @@
 /// The lane whose thread is a SwiftNIO event loop: the core runs here, beside the channels of its peers, so that a
 /// message costs no thread hop.
 ///
-/// Must never: run blocking work; that belongs on a `ThreadLane`.
+/// This lane must never run blocking work; that belongs on a `ThreadLane`.
 
 import NIOCore
 import Raft

@@ -1,7 +1,8 @@
 /// One accepted connection: hello first, then messages of that peer only.
 ///
-/// Owns: the decoder of its bytes and the batch of one read. Must never: hold more of a stranger than one small frame,
-/// or continue after bytes that cannot be read: TCP delivered them in order, so the sender is wrong or not who it was.
+/// This code owns the decoder of its bytes and the batch of one read. It must never hold more of a stranger than one
+/// small frame, or continue after bytes that cannot be read: TCP delivered them in order, so the sender is wrong or not
+/// who it was.
 
 import NIOCore
 import Raft
@@ -23,7 +24,8 @@ final class InboundConnection: ChannelInboundHandler {
     private var batch: [Message] = []
     private var batchBytes = 0
     private var handshakeTimeout: Scheduled<Void>?
-    /// Until the peer is known to be present: what it began with, and what it was asked to find in its history.
+    /// Until the peer is known to be present, this holds what it began with, and what it was asked to find in its
+    /// history.
     private var greeting: (hello: Hello, known: [RunMark])?
 
     init(core: TransportCore) { self.core = core }

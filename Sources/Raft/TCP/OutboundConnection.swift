@@ -1,6 +1,6 @@
 /// The reading side of a dialled connection: one answer to the handshake, then nothing but its end.
 ///
-/// Must never: accept messages; peers send those over connections that they dial.
+/// This connection must never accept messages; peers send those over connections that they dial.
 
 import NIOCore
 import Raft

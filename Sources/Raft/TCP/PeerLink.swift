@@ -1,7 +1,7 @@
 /// This node's connection to one peer: dialled, greeted, used for sending, and dialled again when it breaks.
 ///
-/// Owns: its channel, the unwritten messages and the pauses between dials. Lives on the transport's event loop.
-/// Must never: keep messages for a peer that is not connected, or hold more than `writeBufferBytesMax` bytes.
+/// This code owns its channel, the unwritten messages and the pauses between dials. It lives on the transport's event
+/// loop. It must never keep messages for a peer that is not connected, or hold more than `writeBufferBytesMax` bytes.
 
 import Logging
 import NIOCore

@@ -3,7 +3,7 @@
 /// The monotonic clock also counts while the machine is suspended: a leader that slept must see that its lease is over,
 /// and a follower that slept must not call what it read long ago fresh.
 ///
-/// Must never: order anything by wall time.
+/// Callers must never order anything by wall time.
 
 import NIOCore
 import Raft

@@ -1,6 +1,6 @@
 /// Limits and time spans of the TCP transport, all with their unit in the name.
 ///
-/// Owns: the numbers and their check. Must never: be changed while a transport runs.
+/// The options must never be changed while a transport runs.
 
 import Raft
 

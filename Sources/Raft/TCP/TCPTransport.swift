@@ -3,9 +3,9 @@
 /// This node dials every peer to send to it and accepts a connection from every peer to hear from it. A message is sent
 /// at most once: what cannot be sent now is dropped and counted, because Raft repeats itself with fresher content.
 ///
-/// Owns: the door between threads. Everything behind it (`TransportCore`) lives on one event loop, which the compiler
-/// checks through the loop-bound box. Must never: block, grow without bound, or deliver a message that does not come
-/// from the peer it claims to come from.
+/// This code owns the door between threads. Everything behind it (`TransportCore`) lives on one event loop, which the
+/// compiler checks through the loop-bound box. The transport must never block, grow without bound, or deliver a message
+/// that does not come from the peer it claims to come from.
 
 import Logging
 import NIOCore

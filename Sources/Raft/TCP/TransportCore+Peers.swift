@@ -1,7 +1,8 @@
 /// Whom this node is connected with: the peers it was told, those that told it of themselves, and those on their way out.
 ///
-/// Owns: the decision which links exist. Must never: cut off a node in the moment it leaves the peers. It has to hear
-/// that it was removed, and a leader that still hands over to it, or counts it in a joint quorum, has to hear it.
+/// This code owns the decision which links exist. It must never cut off a node in the moment it leaves the peers. It
+/// has to hear that it was removed, and a leader that still hands over to it, or counts it in a joint quorum, has to
+/// hear it.
 
 import NIOCore
 import Raft

@@ -5,8 +5,8 @@
 /// on connections that it dialled, so no message reaches a peer before. Its first word is what it knows of the others, so
 /// that who joins a cluster knows as much as the leader that takes it in.
 ///
-/// Owns: that judgement, and the pause at the start in which all peers are asked before any is talked to. Must never: talk
-/// again once this directory was found to be outdated.
+/// This code owns that judgement, and the pause at the start in which all peers are asked before any is talked to. It
+/// must never talk again once this directory was found to be outdated.
 
 import Logging
 import NIOCore
@@ -14,7 +14,7 @@ import Raft
 
 /// What a transport needs to know of runs.
 public struct PeerRuns: Sendable {
-    /// Of this node's own directory, the run under way included.
+    /// These are the runs of this node's own directory, the run under way included.
     public var own: RunHistory
     /// What this node remembers of others.
     public var met: PeerMarks

@@ -1,7 +1,7 @@
 /// The transport behind its door: the listening socket, the links to all peers and the connections from them.
 ///
-/// Owns: who is connected. Not Sendable: it lives on one event loop. Must never: let a connection deliver messages
-/// before its handshake is done.
+/// This code knows who is connected. It is not Sendable: it lives on one event loop. It must never let a connection
+/// deliver messages before its handshake is done.
 
 import Logging
 import NIOCore

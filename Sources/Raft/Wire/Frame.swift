@@ -1,6 +1,6 @@
 /// The envelope of everything that travels between nodes: `length u32 · CRC32C u32 · body`, little-endian.
 ///
-/// Owns: the header and the checksum (CRC32C, RFC 3720 B.4). Must never: look inside the body.
+/// This code owns the header and the checksum (CRC32C, RFC 3720 B.4). It must never look inside the body.
 
 import CChecksum
 

@@ -1,9 +1,9 @@
 /// The first frame in each direction of a connection: who dials whom, in which cluster, in which protocol versions.
 ///
-/// Owns: the three control frames (hello, welcome, refusal). Whether a connection is taken: `PeerAdmission`. The layout
-/// of `Hello` up to and including the versions never changes, so that any two builds can at least tell each other that
-/// they differ; later versions add fields only at its end. Must never: authenticate (that is TLS's task), or tell a
-/// stranger the cluster's id.
+/// This code owns the control frames (hello, welcome, refusal, present). `PeerAdmission` decides whether a connection
+/// is taken. The layout of `Hello` up to and including the versions never changes, so that any two builds can at least
+/// tell each other that they differ; later versions add fields only at its end. The handshake must never authenticate
+/// (that is TLS's task), or tell a stranger the cluster's id.
 
 /// What the dialler says first.
 public struct Hello: Hashable, Sendable {
@@ -136,8 +136,9 @@ public enum ControlFrame: Hashable, Sendable {
     /// The connection is taken; messages may follow.
     case welcome(Welcome)
     case refusal(HandshakeRefusal)
-    /// From version 4 on the dialler's answer to the welcome: it found itself in what the other side remembers, which it may
-    /// have nothing else to tell for months, and this is what it demands of others. At most `PeerMarks.runsMax` runs.
+    /// From version 4 on, this is the dialler's answer to the welcome: it found itself in what the other side
+    /// remembers, which it may have nothing else to tell for months, and this is what it demands of others. At most
+    /// `PeerMarks.runsMax` runs.
     case present([KnownRun])
 }
 

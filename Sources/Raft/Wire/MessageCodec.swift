@@ -1,8 +1,8 @@
 /// The binary form of `Message`, the body of every frame after the handshake. Exact bytes: `docs/wire-format.md`.
 ///
-/// Owns: type numbers, sizes and field order. Fixed little-endian widths, so that the size is known before the first
-/// byte is written and payloads are copied once. Must never: check what the core checks (contiguity, terms), accept two
-/// encodings of one value, or crash on any input.
+/// This code owns type numbers, sizes and field order. Fields are little-endian and of fixed width, so that the size is
+/// known before the first byte is written and payloads are copied once. The codec must never check what the core checks
+/// (contiguity, terms), accept two encodings of one value, or crash on any input.
 
 public enum MessageCodec {
     /// The newest layout of the messages below.

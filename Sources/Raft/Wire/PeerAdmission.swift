@@ -1,7 +1,7 @@
 /// Whom a node talks to, decided when a connection begins: the pure half of the handshake.
 ///
-/// Owns: the decision. Must never: look at a configuration that is not committed. One that is only in force may be cut
-/// away again, and a node that was told "removed" stops for good.
+/// The decision must never look at a configuration that is not committed. One that is only in force may be cut away
+/// again, and a node that was told "removed" stops for good.
 
 public struct PeerAdmission: Hashable, Sendable {
     /// This node.

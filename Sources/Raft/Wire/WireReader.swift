@@ -1,7 +1,7 @@
 /// Reads little-endian fields from bytes that nobody has checked yet.
 ///
-/// Owns: the bounds. Every read is checked against what is left before it happens and before anything is allocated.
-/// Must never: trust a length, keep the pointer beyond the call it was made for, or crash whatever the bytes are.
+/// Every read is checked against what is left before it happens and before anything is allocated. The reader must never
+/// trust a length, keep the pointer beyond the call it was made for, or crash whatever the bytes are.
 
 public struct WireReader {
     private let bytes: UnsafeRawBufferPointer

@@ -1,7 +1,7 @@
 /// Writes little-endian fields into memory whose exact size was computed before.
 ///
-/// Owns: the write position. Must never: grow, or write past the memory it was given: a size that was computed wrongly
-/// stops the process instead of corrupting it.
+/// The writer must never grow, or write past the memory it was given: a size that was computed wrongly stops the
+/// process instead of corrupting it.
 
 public struct WireWriter {
     private let target: UnsafeMutableRawBufferPointer
