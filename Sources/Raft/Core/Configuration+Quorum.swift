@@ -1,6 +1,7 @@
 /// The one place that knows what a majority is (catalogue bug 14), for elections, commits and read rounds alike.
 ///
-/// Owns: quorum arithmetic over `Configuration`, joint (thesis §4.3) included. Must never: see a log, a role, a clock.
+/// This code owns quorum arithmetic over `Configuration`, joint (thesis §4.3) included. It must never see a log, a
+/// role, a clock.
 
 /// Where an election stands.
 public enum VoteOutcome: Hashable, Sendable {
@@ -12,14 +13,14 @@ extension Configuration {
     /// voters as well.
     public func hasQuorum(of predicate: (NodeID) -> Bool) -> Bool {
         guard !isNone, Configuration.hasMajority(of: voters, predicate) else { return false }
-        return outgoing.isEmpty || Mutant.jointNeedsOnlyIncoming || Configuration.hasMajority(of: outgoing, predicate)
+        return outgoing.isEmpty || Configuration.hasMajority(of: outgoing, predicate)
     }
 
     /// The highest index that a quorum has reached, given how far each voter is. Nobody but voters is asked (bug 15).
     public func quorumIndex(matchOf: (NodeID) -> LogIndex) -> LogIndex {
         guard !isNone else { return .zero }
         let incoming = Configuration.majorityIndex(of: voters, matchOf)
-        guard !outgoing.isEmpty, !Mutant.jointNeedsOnlyIncoming else { return incoming }
+        guard !outgoing.isEmpty else { return incoming }
         return min(incoming, Configuration.majorityIndex(of: outgoing, matchOf))
     }
 
@@ -35,7 +36,7 @@ extension Configuration {
         return count >= nodes.count / 2 + 1
     }
 
-    /// On the stack: this runs for every acknowledgement a leader hears.
+    /// The indexes are kept on the stack, because this runs for every acknowledgement a leader hears.
     private static func majorityIndex(of nodes: [NodeID], _ matchOf: (NodeID) -> LogIndex) -> LogIndex {
         withUnsafeTemporaryAllocation(of: LogIndex.self, capacity: nodes.count) { matches in
             var count = 0

@@ -1,12 +1,12 @@
 /// The configurations this node's log holds, from the last one that is applied to the newest.
 ///
 /// The newest is in force, whether committed or not (thesis §4.1, catalogue bug 25); those before it are what a
-/// truncation goes back to, by as many as it removed (bugs 29, 31, 32). Owns: the list, and which of it is committed.
-/// Must never: be empty, or hold a configuration whose entry is no longer in the log.
+/// truncation goes back to, by as many as it removed (bugs 29, 31, 32). This code owns the list, and which of it is
+/// committed. The list must never be empty, or hold a configuration whose entry is no longer in the log.
 
-struct ConfigurationHistory: Hashable, Sendable {
+package struct ConfigurationHistory: Hashable, Sendable {
     /// Ascending by index. The first is the one as of the start or of the last snapshot, later the last one applied.
-    private(set) var items: [LoggedConfiguration]
+    package private(set) var items: [LoggedConfiguration]
     private var committedPlace = 0
 
     init(base: LoggedConfiguration) { items = [base] }
@@ -14,7 +14,7 @@ struct ConfigurationHistory: Hashable, Sendable {
     var newest: LoggedConfiguration { items[items.count - 1] }
     var newestIndex: LogIndex { items[items.count - 1].index }
     /// The last one at or below the commit index.
-    var committed: LoggedConfiguration { items[committedPlace] }
+    package var committed: LoggedConfiguration { items[committedPlace] }
     /// How many are in the log beyond the committed one.
     var uncommittedCount: Int { items.count - 1 - committedPlace }
 

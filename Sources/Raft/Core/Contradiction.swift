@@ -4,7 +4,7 @@
 /// nodes crash: each case rests on what a leader of the same or a later term than the one in which this node learned it
 /// must have. So a node that sees one was, or talks to one that was, put back from a copy, or lost what it had synced.
 ///
-/// Owns: the cases and their words. Must never: hold a case that mere delay could explain; the node that finds one stops.
+/// The list must never hold a case that mere delay could explain; the node that finds one stops.
 
 public struct Contradiction: Hashable, Sendable, CustomStringConvertible {
     public enum Finding: Hashable, Sendable {
@@ -86,15 +86,12 @@ extension RaftCore {
     /// Tells the node around that it has to stop. The message that showed it has no other effect.
     mutating func contradict(_ finding: Contradiction.Finding, shownBy peer: NodeID) {
         ignoredMessages += 1
-        if let contradiction = contradiction(finding, shownBy: peer) { outbox.append(.contradiction(contradiction)) }
+        outbox.append(.contradiction(contradiction(finding, shownBy: peer)))
     }
 
-    /// `finding` with what this core knows; nil while an injected bug is to be found from outside.
-    public func contradiction(_ finding: Contradiction.Finding, shownBy peer: NodeID) -> Contradiction? {
-        #if MUTANTS
-        guard Mutant.assertionsAreOn, !Mutant.passesOverProof else { return nil }
-        #endif
-        return Contradiction(finding: finding, peer: peer, term: term, commit: commit, last: log.last)
+    /// Adds what this core knows to `finding`.
+    public func contradiction(_ finding: Contradiction.Finding, shownBy peer: NodeID) -> Contradiction {
+        Contradiction(finding: finding, peer: peer, term: term, commit: commit, last: log.last)
     }
 
     /// Whether the entry at `position` of the current leader is another one than what is committed here. A leader has

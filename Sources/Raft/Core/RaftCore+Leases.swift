@@ -4,14 +4,14 @@
 /// Both sides measure in monotonic time, never in ticks, which may come late and then in a bunch (catalogue bug 48):
 /// the leader from the moment it *sent* the round, its followers from the later moment they handled it. The leader's
 /// span is the shorter one, by the drift that clocks are allowed.
-/// Owns: the clock, the promise, the rounds. Must never: be looked at by anything that safety of the log depends on.
+/// This code owns the clock, the promise, the rounds. The safety of the log must never depend on them.
 
 struct LeaseRound: Hashable, Sendable {
     var round: UInt64
     var sentNanoseconds: UInt64
 }
 
-struct LeaseState: Hashable, Sendable {
+package struct LeaseState: Hashable, Sendable {
     static let roundsMax = 64
 
     var nowNanoseconds: UInt64 = 0
@@ -23,7 +23,7 @@ struct LeaseState: Hashable, Sendable {
     /// Rounds not answered by a quorum yet, ascending.
     var rounds: [LeaseRound] = []
     /// Leader: it told another node to stand in this term, and cannot know when that message arrives.
-    var isForfeit = false
+    package var isForfeit = false
     var checkNeeded = false
 }
 
@@ -103,7 +103,7 @@ extension RaftCore {
         var place = lease.rounds.count - 1
         while place >= 0 && !isPromised(round: lease.rounds[place].round) { place -= 1 }
         guard place >= 0 else { return }
-        let sent = Mutant.stretchesLease ? lease.nowNanoseconds : lease.rounds[place].sentNanoseconds
+        let sent = lease.rounds[place].sentNanoseconds
         lease.startNanoseconds = max(lease.startNanoseconds ?? 0, sent)
         lease.rounds.removeSubrange(0...place)
     }

@@ -1,7 +1,8 @@
 /// Changes of membership on the way through the log (thesis §4.1, §4.3): who may ask, when, and what follows by itself.
 ///
-/// Owns: the configuration history, as entries come and go. Must never: append a configuration before an entry of the
-/// own term is committed (the 2015 barrier, catalogue bug 24) or before the one in force is (invariant 11, bug 26).
+/// This code owns the configuration history, as entries come and go. It must never append a configuration before an
+/// entry of the own term is committed (the 2015 barrier, catalogue bug 24) or before the one in force is (invariant 11,
+/// bug 26).
 
 extension RaftCore {
     // MARK: The log's configurations
@@ -27,7 +28,7 @@ extension RaftCore {
 
     /// Takes the newest configuration of the history into force, wherever it came from.
     mutating func configurationChanged() {
-        configuration = (Mutant.configuresAtCommit ? history.committed : history.newest).configuration
+        configuration = history.newest.configuration
         configurationIsNews = true
         refreshStanding()
         switch role {
@@ -41,12 +42,11 @@ extension RaftCore {
     /// What the configurations say about this node; kept, because it is asked at every tick and step.
     mutating func refreshStanding() {
         standing.isVoter = configuration.isVoter(nodeID)
-        standing.mayLead = standing.isVoter || Mutant.removedNodesCampaign || history.isVoterSinceCommitted(nodeID)
-        standing.isRemoved =
-            (standing.wasTold || history.committed.configuration.wasRemoved(nodeID)) && !Mutant.removedNodesCampaign
+        standing.mayLead = standing.isVoter || history.isVoterSinceCommitted(nodeID)
+        standing.isRemoved = standing.wasTold || history.committed.configuration.wasRemoved(nodeID)
         standing.hasLowerPriority = configuration.priority(of: nodeID) < configuration.priorityMax
         let bound = configuration.incarnation(of: nodeID) ?? 0
-        standing.isDisplaced = bound != 0 && bound != options.incarnation && !Mutant.listensToLostDirectories
+        standing.isDisplaced = bound != 0 && bound != options.incarnation
     }
 
     /// This node was removed while it was away, and missed the entry that says so: who has that entry committed told it.
@@ -65,7 +65,7 @@ extension RaftCore {
     ///  1. n1 leads joint {2}/{1}, which is committed, and appends {2}: on its own disk only. It fails and comes back.
     ///  2. n2 has the joint configuration in force and needs n1's vote, but n1's log is longer: n1 refuses.
     ///  3. So nobody leads unless n1 stands: n2 votes for it, n1 commits {2} without counting itself, and hands over.
-    var isPromotable: Bool { standing.isEligible && !diskHangs }
+    package var isPromotable: Bool { standing.isEligible && !diskHangs }
 
     // MARK: Changes
 
@@ -80,7 +80,7 @@ extension RaftCore {
     /// this one.)
     var isChangeAllowed: Bool {
         let isBarred = !ownTermIsCommitted || history.newestIndex > commit
-        return !configuration.isJoint && transfer == nil && (!isBarred || Mutant.changesWithoutBarrier)
+        return !configuration.isJoint && transfer == nil && !isBarred
     }
 
     /// Turns a proposed change into the entry of the configuration it leads to; the reason if it cannot be done now.
@@ -129,9 +129,7 @@ extension RaftCore {
     /// The same code does it for L1, which merely never changed.
     mutating func advanceMembership() {
         let isSettled = history.newestIndex <= commit && ownTermIsCommitted
-        guard configuration.isJoint || !standing.isVoter, transfer == nil,
-            isSettled || (Mutant.leavesJointEarly && configuration.isJoint)
-        else { return }
+        guard configuration.isJoint || !standing.isVoter, transfer == nil, isSettled else { return }
         if configuration.isJoint {
             appendConfiguration(configuration.leavingJoint(), proposal: .none)
         } else if !startTransfer(to: nil) {
@@ -142,7 +140,7 @@ extension RaftCore {
 }
 
 /// What the configurations make of this node.
-struct OwnStanding: Hashable, Sendable {
+package struct OwnStanding: Hashable, Sendable {
     /// Votes in the configuration in force.
     var isVoter = false
     /// Votes in it, or in one before it that it is not yet known to have replaced for good.
@@ -150,7 +148,7 @@ struct OwnStanding: Hashable, Sendable {
     /// A committed configuration no longer has it.
     var isRemoved = false
     /// Others said so.
-    var wasTold = false
+    package var wasTold = false
     /// Some voter is preferred as leader.
     var hasLowerPriority = false
     /// The configuration names another data directory for its id.

@@ -1,7 +1,7 @@
 /// The door for messages: who is listened to, what a term does on arrival, and which part handles what.
 ///
-/// Must never: stop the process for anything a network can deliver. Messages that no correct member sends are dropped
-/// and counted, and told as a `Contradiction` when they prove that some disk is older than it was.
+/// This code must never stop the process for anything a network can deliver. Messages that no correct member sends are
+/// dropped and counted, and told as a `Contradiction` when they prove that some disk is older than it was.
 
 extension RaftCore {
     /// Terms and indexes beyond this cannot be reached in practice; refusing them keeps arithmetic from overflowing.
@@ -116,13 +116,12 @@ extension RaftCore {
         let bound =
             configuration.incarnation(of: message.from)
             ?? history.committed.configuration.incarnation(of: message.from) ?? 0
-        return bound != 0 && bound != message.incarnation && !Mutant.listensToLostDirectories
+        return bound != 0 && bound != message.incarnation
     }
 
-    /// By a committed configuration, so that nothing brings the node back: ids are not used twice.
+    /// Only a committed configuration counts, so that nothing brings the node back: ids are not used twice.
     private func wasRemoved(_ node: NodeID) -> Bool {
         !configuration.isMember(node) && history.committed.configuration.wasRemoved(node)
-            && !Mutant.removedNodesCampaign
     }
 
     /// A removed leader goes on until it has handed over; and a leader hears from a departing peer whether it knows.
@@ -162,7 +161,7 @@ extension RaftCore {
     }
 
     /// A leader of this term was heard within the shortest election timeout (or this node is it).
-    var hearsLeader: Bool {
+    package var hearsLeader: Bool {
         role == .leader || (leader != nil && electionElapsedTicks < options.electionTimeoutTicks)
     }
 
@@ -215,7 +214,7 @@ extension RaftCore {
     }
 
     mutating func emit(_ message: Message) {
-        if isTermDurable || Mutant.votesBeforeSync {
+        if isTermDurable {
             outbox.append(.send(message))
         } else {
             hold(message)

@@ -1,16 +1,16 @@
 /// The leader's list of peers as members come and go.
 ///
-/// Owns: which peers there are, and the farewell of those who left. Must never: count a departing peer anywhere, or
-/// keep one for ever.
+/// This code owns the list of peers and the farewell of those who left. It must never count a departing peer anywhere,
+/// or keep one for ever.
 
 /// The end of a peer's membership. It goes on receiving entries until it knows that it was removed, because a node that
 /// does not know goes on asking for votes (catalogue bug 34).
-struct Departure: Hashable, Sendable {
+package struct Departure: Hashable, Sendable {
     /// The configuration that no longer has it.
-    var index: LogIndex
+    package var index: LogIndex
     var deadlineTicks: UInt64
     /// The heartbeat round whose answer proves that it knows the commit; nil before it could.
-    var farewellRound: UInt64?
+    package var farewellRound: UInt64?
 }
 
 extension RaftCore {
@@ -65,7 +65,7 @@ extension RaftCore {
     /// under the same id is a stranger, whose disk need not hold what the first acknowledged (catalogue bug 9).
     mutating func hearPeer(at place: Int, _ message: Message) -> Bool {
         if peers[place].incarnation == 0 { peers[place].incarnation = message.incarnation }
-        guard peers[place].incarnation == message.incarnation || Mutant.listensToLostDirectories else {
+        guard peers[place].incarnation == message.incarnation else {
             ignoredMessages += 1
             return false
         }

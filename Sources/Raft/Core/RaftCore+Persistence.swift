@@ -1,7 +1,7 @@
 /// Storage as messages: what is to be written, what was, and which messages wait for it.
 ///
-/// Owns: the staged write of the current step, the list of pending writes, held messages, `durableIndex`.
-/// Must never: count a write for entries that were replaced after it was asked for (catalogue bug 17).
+/// This code owns the staged write of the current step, the list of pending writes, held messages, `durableIndex`. It
+/// must never count a write for entries that were replaced after it was asked for (catalogue bug 17).
 
 /// What the current step wants durable; becomes one `PersistRequest` at its end.
 struct StagedWrite: Hashable, Sendable {
@@ -15,17 +15,17 @@ struct StagedWrite: Hashable, Sendable {
 }
 
 /// A write asked for and not yet reported durable.
-struct PendingWrite: Hashable, Sendable {
-    var sequence: UInt64
+package struct PendingWrite: Hashable, Sendable {
+    package var sequence: UInt64
     /// Once durable, the log is durable up to here. Lowered when the suffix is cut while the write is under way, so
     /// that its completion proves nothing about the entries that came to stand there instead.
-    var lastIndex: LogIndex
+    package var lastIndex: LogIndex
     var issuedTicks: UInt64
 }
 
-struct HeldMessage: Hashable, Sendable {
-    var sequence: UInt64
-    var message: Message
+package struct HeldMessage: Hashable, Sendable {
+    package var sequence: UInt64
+    package var message: Message
 }
 
 extension RaftCore {
@@ -52,7 +52,7 @@ extension RaftCore {
     mutating func truncateLog(from: LogIndex) {
         Invariant.require(.committedNeverTruncated, from > commit, "cut from \(from), commit is \(commit)")
         log.truncate(from: from)
-        if !Mutant.truncationKeepsConfiguration && history.truncate(from: from) { configurationChanged() }
+        if history.truncate(from: from) { configurationChanged() }
         forgetDurability(after: from.previous)
         if let first = staged.firstEntry {
             // Entries of this very step were never handed to storage: nothing to cut for them.
@@ -74,7 +74,6 @@ extension RaftCore {
 
     private mutating func forgetDurability(after index: LogIndex) {
         durableIndex = min(durableIndex, index)
-        if Mutant.countsReplacedWrites { return }
         for place in pendingWrites.indices where pendingWrites[place].lastIndex > index {
             pendingWrites[place].lastIndex = index
         }
@@ -88,7 +87,7 @@ extension RaftCore {
         if staged.hardStateChanged || hardState.commit < commit {
             // The commit hint rides along; it never causes a write of its own.
             hardState.commit = commit
-            newHardState = Mutant.forgetsTerm && entries.isEmpty ? nil : hardState
+            newHardState = hardState
         }
         let request = PersistRequest(
             sequence: nextSequence, hardState: newHardState, truncateFrom: staged.truncateFrom,

@@ -1,43 +1,43 @@
 /// Linearizable reads by ReadIndex (thesis §6.4): the leader proves that it still leads by one heartbeat round shared
 /// by all reads that wait, then answers with its commit index.
 ///
-/// Owns: the queues of reads. Must never: answer before an entry of the own term is committed (catalogue bugs 45, 46),
-/// or with a round that began before the read came (invariant 10).
+/// This code owns the queues of reads. It must never answer before an entry of the own term is committed (catalogue
+/// bugs 45, 46), or with a round that began before the read came (invariant 10).
 
 /// A follower's question, standing for all reads that wait there.
-struct RemoteRead: Hashable, Sendable {
-    var peer: NodeID
-    var context: UInt64
+package struct RemoteRead: Hashable, Sendable {
+    package var peer: NodeID
+    package var context: UInt64
 }
 
 /// A name under which a follower asked: an answer to it serves the reads that had come by then.
-struct AskedName: Hashable, Sendable {
-    var context: UInt64
-    /// So many of the asked reads, from the first on.
-    var readCount: Int
+package struct AskedName: Hashable, Sendable {
+    package var context: UInt64
+    /// The name covers so many of the asked reads, from the first on.
+    package var readCount: Int
 }
 
-struct ReadQueue: Hashable, Sendable {
+package struct ReadQueue: Hashable, Sendable {
     // Anywhere: reads of this node that nothing was done for yet.
-    var waiting: [ReadID] = []
+    package var waiting: [ReadID] = []
     // Leader.
     /// Served by lease in the present step.
     var leased: [ReadID] = []
-    var remoteWaiting: [RemoteRead] = []
-    var confirming: [ReadID] = []
-    var remoteConfirming: [RemoteRead] = []
+    package var remoteWaiting: [RemoteRead] = []
+    package var confirming: [ReadID] = []
+    package var remoteConfirming: [RemoteRead] = []
     /// The commit index when the round under way began; nil when none is.
-    var confirmingIndex: LogIndex?
-    var confirmingRound: UInt64 = 0
+    package var confirmingIndex: LogIndex?
+    package var confirmingRound: UInt64 = 0
     /// The last round begun. Grows for the life of the process, which no two leaderships of one term outlive.
-    var round: UInt64 = 0
+    package var round: UInt64 = 0
     // Follower: the reads that the leader was asked for, in the order in which they came.
-    var asked: [ReadID] = []
+    package var asked: [ReadID] = []
     /// Oldest first; empty while no question is under way.
-    var askedNames: [AskedName] = []
+    package var askedNames: [AskedName] = []
     var askedTicks = 0
     /// Starts at a random place, so that answers to an earlier process of this node match nothing.
-    var nextContext: UInt64
+    package var nextContext: UInt64
 
     init(firstContext: UInt64) { nextContext = firstContext }
 
@@ -52,8 +52,6 @@ extension RaftCore {
             outbox.append(.readRefused(reads: [read], reason: .noLeader))
         } else if reads.count >= options.readsMax {
             outbox.append(.readRefused(reads: [read], reason: .overloaded))
-        } else if Mutant.readsLocally && role == .leader {
-            outbox.append(.readReady(reads: [read], index: commit))
         } else {
             reads.waiting.append(read)
         }
@@ -61,15 +59,11 @@ extension RaftCore {
 
     // MARK: Leader
 
-    var ownTermIsCommitted: Bool { log.term(at: commit) == leaderTerm || Mutant.skipsNoop }
+    var ownTermIsCommitted: Bool { log.term(at: commit) == leaderTerm }
 
     mutating func receiveReadRequest(_ message: Message, _ request: ReadRequest) {
         guard role == .leader, reads.count < options.readsMax else {
             send(to: message.from, .readReply(ReadReply(context: request.context, index: nil)))
-            return
-        }
-        if Mutant.readsWithoutRound {
-            send(to: message.from, .readReply(ReadReply(context: request.context, index: commit)))
             return
         }
         // A follower asks one question at a time: a new one replaces the old.
@@ -83,10 +77,6 @@ extension RaftCore {
 
     /// Ends the round under way if a quorum answered it, and begins the next if reads wait; once per step.
     mutating func confirmReads() {
-        if Mutant.readsJoinRunningRound && reads.confirmingIndex != nil {
-            reads.confirming += reads.waiting
-            reads.waiting.removeAll()
-        }
         finishRound()
         guard reads.confirmingIndex == nil, !reads.waiting.isEmpty || !reads.remoteWaiting.isEmpty, ownTermIsCommitted
         else { return }
@@ -158,7 +148,7 @@ extension RaftCore {
         reads.askedNames.append(AskedName(context: reads.nextContext, readCount: reads.asked.count))
         reads.askedTicks = 0
         send(to: leader, .readRequest(ReadRequest(context: reads.nextContext)))
-        if !Mutant.reusesReadContext { reads.nextContext &+= 1 }
+        reads.nextContext &+= 1
     }
 
     mutating func receiveReadReply(_ reply: ReadReply) {

@@ -1,7 +1,8 @@
 /// The leader's side of replication: what to send to whom, what answers mean, when entries are committed.
 ///
-/// Owns: `peers` and the leader's commit rule. Must never: send entries that do not follow `previous` directly
-/// (catalogue bugs 12, 13), commit by counting an entry of another term (bug 10), or count anyone but voters (bug 15).
+/// This code owns `peers` and the leader's commit rule. It must never send entries that do not follow `previous`
+/// directly (catalogue bugs 12, 13), commit by counting an entry of another term (bug 10), or count anyone but voters
+/// (bug 15).
 
 extension RaftCore {
     // MARK: Time
@@ -17,7 +18,7 @@ extension RaftCore {
         case .replicate:
             if peers[place].inflight.isEmpty {
                 peers[place].waitedTicks = 0
-            } else if waited >= options.electionTimeoutTicks && !Mutant.windowNeverTimesOut {
+            } else if waited >= options.electionTimeoutTicks {
                 peers[place].becomeProbe(next: peers[place].match.next)
             }
         case .loading:
@@ -52,13 +53,12 @@ extension RaftCore {
     /// `durableIndex`, not the end of the log (catalogue bug 16).
     mutating func advanceLeaderCommit() {
         commitCheckNeeded = false
-        let counted = Mutant.learnersCount ? Configuration(voters: configuration.memberIDs) : configuration
-        let index = counted.quorumIndex { node in
-            if node == nodeID { return Mutant.countsOwnUnsynced ? log.lastIndex : durableIndex }
+        let index = configuration.quorumIndex { node in
+            if node == nodeID { return durableIndex }
             for place in peers.indices where peers[place].peer == node { return peers[place].match }
             return .zero
         }
-        guard index > commit, log.term(at: index) == leaderTerm || Mutant.commitsOldTermByCounting else { return }
+        guard index > commit, log.term(at: index) == leaderTerm else { return }
         Invariant.require(
             .leaderCommitsOwnTermOnly, leaderTerm == term && log.term(at: index) == term,
             "commits \(index) by counting, won \(leaderTerm), the term is \(term)")
@@ -120,7 +120,7 @@ extension RaftCore {
         return true
     }
 
-    /// To a peer without room: what it takes all the same, and nothing that it would only refuse.
+    /// A peer without room is sent what it takes all the same, and nothing that it would only refuse.
     private mutating func sendEssential(toPeerAt place: Int) -> Bool {
         let entries = essentialEntries(from: peers[place].next)
         guard let first = entries.first, !peers[place].inflight.isFull(for: first.costBytes) else { return false }
@@ -193,7 +193,6 @@ extension RaftCore {
             contradict(.followerIsAhead(committed: index), shownBy: peers[place].peer)
             return
         }
-        if Mutant.resendsOnEveryAnswer { peers[place].becomeReplicate() }
         let answersProbe = index.next >= peers[place].next
         if index > peers[place].match {
             peers[place].match = index

@@ -1,15 +1,15 @@
 /// Handing over leadership (thesis §3.10): on request, to a voter of higher priority, or because this node is no good
 /// as a leader any more.
 ///
-/// Owns: the transfer under way, its deadline (catalogue bug 40), and how often this node tries by itself.
-/// Must never: take a proposal that the next leader might not have, or serve a read by lease in a term in which it told
+/// This code owns the transfer under way, its deadline (catalogue bug 40), and how often this node tries by itself. It
+/// must never take a proposal that the next leader might not have, or serve a read by lease in a term in which it told
 /// another node to stand (bug 47).
 
-struct Transfer: Hashable, Sendable {
-    var target: NodeID
+package struct Transfer: Hashable, Sendable {
+    package var target: NodeID
     var deadlineTicks: UInt64
     /// The target has the whole log and was told to stand.
-    var isTold = false
+    package var isTold = false
 }
 
 extension RaftCore {
@@ -33,10 +33,8 @@ extension RaftCore {
             configuration.voters.contains(target), placeOfPeer(target) != nil
         else { return false }
         transfer = Transfer(target: target, deadlineTicks: nowTicks + UInt64(options.electionTimeoutTicks))
-        if !Mutant.keepsLeaseInTransfer {
-            lease.isForfeit = true
-            forgetLease()
-        }
+        lease.isForfeit = true
+        forgetLease()
         return true
     }
 
@@ -81,7 +79,7 @@ extension RaftCore {
     /// Gives up at the deadline: proposals are taken again. The target may still stand, if its message was only slow;
     /// that is why the lease does not come back in this term.
     mutating func tickTransfer() {
-        guard let under = transfer, nowTicks >= under.deadlineTicks, !Mutant.transferNeverEnds else { return }
+        guard let under = transfer, nowTicks >= under.deadlineTicks else { return }
         transfer = nil
         handoverFailures = min(handoverFailures + 1, 6)
         if let place = placeOfPeer(under.target) { peers[place].failedTransfers += 1 }

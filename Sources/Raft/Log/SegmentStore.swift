@@ -1,7 +1,8 @@
 /// Makes segment files: zero-filled, prepared ahead of need, renamed into place only when complete.
 ///
-/// Owns: the files prepared: a spare, and the reserve by which votes and truncations still find room on a disk that
-/// somebody else has filled. Must never: let a file with a segment's name exist before its header page is durable.
+/// This code owns the files prepared: a spare, and the reserve by which votes and truncations still find room on a disk
+/// that somebody else has filled. It must never let a file with a segment's name exist before its header page is
+/// durable.
 
 import Failpoint
 import Synchronization
@@ -123,7 +124,7 @@ final class SegmentStore: Sendable {
             try disk.rename(prepared.temporaryName, to: header.fileName)
             // Not for the first file: then no node could be started with this point armed.
             Failpoint.reach(.logSegmentMade, when: header.sequence > 1)
-            if !Mutant.skipsDirectorySync { try disk.syncDirectory() }
+            try disk.syncDirectory()
             // Opened anew under its final name, so that errors name the file that is there.
             prepared.file.close()
             let file = try disk.open(header.fileName, mode: .existing)

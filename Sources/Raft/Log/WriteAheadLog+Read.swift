@@ -1,6 +1,6 @@
 /// Reading entries back, for followers that lag and for the start of a node.
 ///
-/// Owns: the verified way out of the log. Must never: return an entry whose checksum, index or place is wrong.
+/// This code must never return an entry whose checksum, index or place is wrong.
 
 extension WriteAheadLog {
     /// Entries `from`…`through`, cut after `bytesMax` bytes (`Entry.costBytes`); the first one is always included.
@@ -81,8 +81,7 @@ struct EntryReader {
             let start = Int(offset - windowOffset)
             let bodyStart = start + RecordHeader.encodedBytes
             let end = start + header.storedBytes
-            guard window.checksum(seed: seed, in: bodyStart..<end) == header.bodyChecksum || Mutant.skipsChecksums
-            else {
+            guard window.checksum(seed: seed, in: bodyStart..<end) == header.bodyChecksum else {
                 throw corrupt(index, "the checksum of the record's body does not match")
             }
             let stored: [StoredEntry]

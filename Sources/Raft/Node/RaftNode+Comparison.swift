@@ -2,7 +2,8 @@
 /// another one after the same entry stops.
 ///
 /// Terms alone do not show every difference: nodes that were all put back from older copies use terms a second time, for
-/// other entries. Must never: compare states of different entries, or let a difference pass because it is small.
+/// other entries. This code must never compare states of different entries, or let a difference pass because it is
+/// small.
 extension RaftNode {
     /// Heartbeats come from leaders only.
     func withState(_ message: RaftMessage) -> RaftMessage {
@@ -17,10 +18,9 @@ extension RaftNode {
     /// True in every term: what was applied once is applied for ever.
     func compare(_ theirs: StateMark, of message: RaftMessage) {
         guard theirs.index > .zero, core.listens(to: message), let digest = machine.digest(at: theirs.index),
-            StateMark(index: theirs.index, digest: digest) != theirs,
-            let contradiction = core.contradiction(.stateDiffers(theirs.index), shownBy: message.from)
+            StateMark(index: theirs.index, digest: digest) != theirs
         else { return }
-        end(because: contradiction)
+        end(because: core.contradiction(.stateDiffers(theirs.index), shownBy: message.from))
     }
 
     func end(because contradiction: Contradiction) {

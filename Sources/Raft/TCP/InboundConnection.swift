@@ -1,7 +1,8 @@
 /// One accepted connection: hello first, then messages of that peer only.
 ///
-/// Owns: the decoder of its bytes and the batch of one read. Must never: hold more of a stranger than one small frame,
-/// or continue after bytes that cannot be read: TCP delivered them in order, so the sender is wrong or not who it was.
+/// This code owns the decoder of its bytes and the batch of one read. It must never hold more of a stranger than one
+/// small frame, or continue after bytes that cannot be read: TCP delivered them in order, so the sender is wrong or not
+/// who it was.
 
 import NIOCore
 import Raft
@@ -23,7 +24,8 @@ final class InboundConnection: ChannelInboundHandler {
     private var batch: [Message] = []
     private var batchBytes = 0
     private var handshakeTimeout: Scheduled<Void>?
-    /// Until the peer is known to be present: what it began with, and what it was asked to find in its history.
+    /// Until the peer is known to be present, this holds what it began with, and what it was asked to find in its
+    /// history.
     private var greeting: (hello: Hello, known: [RunMark])?
 
     init(core: TransportCore) { self.core = core }
@@ -145,11 +147,11 @@ final class InboundConnection: ChannelInboundHandler {
         write(.welcome(welcome), context: context, promise: nil)
     }
 
-    private func refuse(_ reason: Refusal.Reason, context: ChannelHandlerContext, because words: String) {
+    private func refuse(_ reason: HandshakeRefusal.Reason, context: ChannelHandlerContext, because words: String) {
         phase = .closing
         core.complain("refused a connection", of: context.channel, reason: words)
         let version = core.options.protocolVersions.upperBound
-        let refusal = Refusal(reason: reason, from: core.nodeID, protocolVersion: version)
+        let refusal = HandshakeRefusal(reason: reason, from: core.nodeID, protocolVersion: version)
         let promise = context.eventLoop.makePromise(of: Void.self)
         promise.futureResult.assumeIsolated().whenComplete { _ in context.close(promise: nil) }
         write(.refusal(refusal), context: context, promise: promise)

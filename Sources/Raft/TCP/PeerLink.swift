@@ -1,7 +1,7 @@
 /// This node's connection to one peer: dialled, greeted, used for sending, and dialled again when it breaks.
 ///
-/// Owns: its channel, the unwritten messages and the pauses between dials. Lives on the transport's event loop.
-/// Must never: keep messages for a peer that is not connected, or hold more than `writeBufferBytesMax` bytes.
+/// This code owns its channel, the unwritten messages and the pauses between dials. It lives on the transport's event
+/// loop. It must never keep messages for a peer that is not connected, or hold more than `writeBufferBytesMax` bytes.
 
 import Logging
 import NIOCore
@@ -36,10 +36,10 @@ final class PeerLink {
     private var failuresInARow = 0
     private var wasConnected = false
     /// The answer to the latest dial, when it was a refusal.
-    private var refusal: Refusal?
-    private var loggedRefusal: Refusal?
+    private var refusal: HandshakeRefusal?
+    private var loggedRefusal: HandshakeRefusal?
     /// Why this node turned the peer away at the latest dial.
-    private var rejection: Refusal.Reason?
+    private var rejection: HandshakeRefusal.Reason?
     private var readySince: NIODeadline?
     private var problem: String?
     private var unwritten = ByteBuffer()
@@ -255,7 +255,7 @@ final class PeerLink {
         }
     }
 
-    private func reject(_ reason: Refusal.Reason, _ channel: any Channel) {
+    private func reject(_ reason: HandshakeRefusal.Reason, _ channel: any Channel) {
         rejection = reason
         problem = "this node turns it away: \(reason)"
         channel.close(promise: nil)

@@ -1,7 +1,7 @@
 /// The transport behind its door: the listening socket, the links to all peers and the connections from them.
 ///
-/// Owns: who is connected. Not Sendable: it lives on one event loop. Must never: let a connection deliver messages
-/// before its handshake is done.
+/// This code knows who is connected. It is not Sendable: it lives on one event loop. It must never let a connection
+/// deliver messages before its handshake is done.
 
 import Logging
 import NIOCore
@@ -200,7 +200,7 @@ final class TransportCore {
     }
 
     /// Decides about a connection that said hello; a nil answer means that it is taken.
-    func admit(_ hello: Hello, on channel: any Channel) -> Refusal.Reason? {
+    func admit(_ hello: Hello, on channel: any Channel) -> HandshakeRefusal.Reason? {
         let node = hello.from
         if let reason = admission.refusal(of: hello) {
             report(.rejected(node, reason))

@@ -1,9 +1,9 @@
 /// The first frame in each direction of a connection: who dials whom, in which cluster, in which protocol versions.
 ///
-/// Owns: the three control frames (hello, welcome, refusal). Whether a connection is taken: `PeerAdmission`. The layout
-/// of `Hello` up to and including the versions never changes, so that any two builds can at least tell each other that
-/// they differ; later versions add fields only at its end. Must never: authenticate (that is TLS's task), or tell a
-/// stranger the cluster's id.
+/// This code owns the control frames (hello, welcome, refusal, present). `PeerAdmission` decides whether a connection
+/// is taken. The layout of `Hello` up to and including the versions never changes, so that any two builds can at least
+/// tell each other that they differ; later versions add fields only at its end. The handshake must never authenticate
+/// (that is TLS's task), or tell a stranger the cluster's id.
 
 /// What the dialler says first.
 public struct Hello: Hashable, Sendable {
@@ -11,8 +11,8 @@ public struct Hello: Hashable, Sendable {
     public static let magic: [UInt8] = Array("MnemRaft".utf8)
     /// The newest version this build speaks; grows when messages change so that older nodes cannot read them.
     public static let protocolVersion: UInt16 = 4
-    /// The oldest version this build still speaks. Two nodes use the newest that both speak.
-    public static let protocolVersionMin: UInt16 = 2
+    /// This build still speaks the version of the first release. Two nodes use the newest that both speak.
+    public static let protocolVersionMin: UInt16 = 3
     /// What this build speaks.
     public static let protocolVersions: ClosedRange<UInt16> = protocolVersionMin...protocolVersion
     /// The first version whose hello has the fields after the version as they are now.
@@ -81,7 +81,7 @@ public struct Welcome: Hashable, Sendable {
 }
 
 /// Why a connection was not taken.
-public struct Refusal: Hashable, Sendable, CustomStringConvertible {
+public struct HandshakeRefusal: Hashable, Sendable, CustomStringConvertible {
     public enum Reason: UInt8, Sendable, CaseIterable {
         case otherCluster = 1
         /// The dialler wanted a node that this one is not.
@@ -135,9 +135,10 @@ public enum ControlFrame: Hashable, Sendable {
     case hello(Hello)
     /// The connection is taken; messages may follow.
     case welcome(Welcome)
-    case refusal(Refusal)
-    /// From version 4 on the dialler's answer to the welcome: it found itself in what the other side remembers, which it may
-    /// have nothing else to tell for months, and this is what it demands of others. At most `PeerMarks.runsMax` runs.
+    case refusal(HandshakeRefusal)
+    /// From version 4 on, this is the dialler's answer to the welcome: it found itself in what the other side
+    /// remembers, which it may have nothing else to tell for months, and this is what it demands of others. At most
+    /// `PeerMarks.runsMax` runs.
     case present([KnownRun])
 }
 
@@ -170,7 +171,7 @@ extension ControlFrame {
             case .present(let runs): 3 + runs.count * ControlFrame.knownRunBytes
             }
         return [UInt8](unsafeUninitializedCapacity: size) { buffer, initialized in
-            var writer = ByteWriter(UnsafeMutableRawBufferPointer(buffer))
+            var writer = WireWriter(UnsafeMutableRawBufferPointer(buffer))
             switch self {
             case .hello(let hello):
                 hello.encode(to: &writer)
@@ -205,7 +206,7 @@ extension ControlFrame {
     /// - Throws: `.notAHandshake` for anything that is no control frame, `.protocolVersion` for a hello of a version
     ///   whose fields are unknown, otherwise what is wrong with the field.
     public static func decode(_ body: UnsafeRawBufferPointer) throws(WireError) -> ControlFrame {
-        var reader = ByteReader(body)
+        var reader = WireReader(body)
         let frame: ControlFrame
         switch try reader.uint8("control.type") {
         case helloType:
@@ -228,12 +229,12 @@ extension ControlFrame {
             frame = .welcome(Welcome(from: from, incarnation: incarnation, protocolVersion: version, knownRuns: known))
         case refusalType:
             let code = try reader.uint8("refusal.reason")
-            guard let reason = Refusal.Reason(rawValue: code) else {
+            guard let reason = HandshakeRefusal.Reason(rawValue: code) else {
                 throw .invalidValue(field: "refusal.reason", value: UInt64(code))
             }
             let version = try reader.uint16("refusal.protocolVersion")
             frame = .refusal(
-                Refusal(
+                HandshakeRefusal(
                     reason: reason, from: NodeID(try reader.uint64("refusal.from")), protocolVersion: version))
         case presentType:
             let count = try reader.uint16("present.runs")
@@ -254,7 +255,7 @@ extension ControlFrame {
 }
 
 extension Hello {
-    fileprivate func encode(to writer: inout ByteWriter) {
+    fileprivate func encode(to writer: inout WireWriter) {
         writer.uint8(ControlFrame.helloType)
         writer.bytes(Hello.magic)
         writer.uint16(versions.upperBound)
@@ -269,7 +270,7 @@ extension Hello {
         if versions.upperBound >= Hello.runsVersion { writer.run(run) }
     }
 
-    fileprivate init(decoding reader: inout ByteReader) throws(WireError) {
+    fileprivate init(decoding reader: inout WireReader) throws(WireError) {
         guard reader.remainingBytes >= Hello.magic.count,
             try reader.bytes("hello.magic", count: Hello.magic.count) == Hello.magic
         else { throw .notAHandshake }
@@ -298,14 +299,14 @@ extension Hello {
     }
 }
 
-extension ByteWriter {
+extension WireWriter {
     fileprivate mutating func run(_ value: RunMark) {
         uint64(value.number)
         uint64(value.mark)
     }
 }
 
-extension ByteReader {
+extension WireReader {
     fileprivate mutating func run(_ field: StaticString) throws(WireError) -> RunMark {
         let number = try uint64(field)
         return RunMark(number: number, mark: try uint64(field))

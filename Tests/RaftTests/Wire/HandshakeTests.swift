@@ -25,8 +25,8 @@ struct HandshakeTests {
             .welcome(
                 Welcome(from: NodeID(2), knownRuns: [RunMark(number: .max, mark: 1), RunMark(number: 2, mark: 3)])),
         ]
-        for reason in Refusal.Reason.allCases {
-            frames.append(.refusal(Refusal(reason: reason, from: NodeID(7), protocolVersion: 300)))
+        for reason in HandshakeRefusal.Reason.allCases {
+            frames.append(.refusal(HandshakeRefusal(reason: reason, from: NodeID(7), protocolVersion: 300)))
         }
         for frame in frames { #expect(try HandshakeTests.decode(frame.encode()) == frame) }
     }
@@ -35,7 +35,7 @@ struct HandshakeTests {
     func truncation() {
         let frames: [ControlFrame] = [
             .hello(HandshakeTests.hello), .welcome(Welcome(from: NodeID(3))),
-            .refusal(Refusal(reason: .otherNode, from: NodeID(3))),
+            .refusal(HandshakeRefusal(reason: .otherNode, from: NodeID(3))),
         ]
         for bytes in frames.map({ $0.encode() }) {
             for length in 0..<bytes.count {
@@ -70,7 +70,7 @@ struct HandshakeTests {
     @Test("the bytes of a hello are those of the documented format")
     func knownBytes() {
         let zeros = [UInt8](repeating: 0, count: 7)
-        let head: [UInt8] = [0xF0] + Array("MnemRaft".utf8) + [4, 0, 2, 0] + HandshakeTests.cluster
+        let head: [UInt8] = [0xF0] + Array("MnemRaft".utf8) + [4, 0, 3, 0] + HandshakeTests.cluster
         let tail: [UInt8] = [1] + zeros + [2] + zeros + [77] + zeros + [17, 0] + Array("host.example:7001".utf8)
         let run = [5] + zeros + [6] + zeros
         #expect(ControlFrame.hello(HandshakeTests.hello).encode() == head + tail + run)
@@ -85,6 +85,16 @@ struct HandshakeTests {
         #expect(bytes.count == 55 + 17)
         #expect(try HandshakeTests.decode(bytes) == .hello(older))
         #expect(ControlFrame.welcome(Welcome(from: NodeID(1), protocolVersion: 3)).encode().count == 19)
+    }
+
+    @Test("the first release is spoken to in version 3, and a build before it is not")
+    func firstRelease() {
+        var older = HandshakeTests.hello
+        older.versions = 2...3
+        #expect(older.commonVersion(Hello.protocolVersions) == 3)
+        #expect(HandshakeTests.hello.commonVersion(older.versions) == 3)
+        older.versions = 2...2
+        #expect(older.commonVersion(Hello.protocolVersions) == nil)
     }
 
     @Test("a later build may say more at the end of its hello, and the newest common version is used")
