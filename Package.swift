@@ -61,8 +61,7 @@ let package = Package(
         .target(name: "VectorIndex", dependencies: ["CVectorKernels", "CChecksum"]),
         .target(
             name: "StateMachine",
-            dependencies: ["CSQLite", "CPageSums", "COpenSSL", "Intake", "JSON", "VectorIndex", "Failpoint"],
-            swiftSettings: mutants),
+            dependencies: ["CSQLite", "CPageSums", "COpenSSL", "Intake", "JSON", "VectorIndex", "Failpoint"]),
         // Texts to vectors, before the log.
         .target(name: "Embedding", dependencies: ["CTensorKernels", "COpenSSL", "JSON"]),
         // One HTTP connection, for clients and for nodes that speak to other stores.

@@ -53,7 +53,6 @@ final class ClusterClock: Clock {
 
     func wallNanoseconds() -> Int64 {
         let (own, now) = (base.wallNanoseconds(), base.monotonicNanoseconds())
-        if Mutant.goesByOwnClock { return own }
         guard let anchor = state.withLock({ $0.anchor }) else {
             guard let earliest else { return own }
             let (least, overflow) = earliest.agreed.addingReportingOverflow(Int64(clamping: now - earliest.monotonic))

@@ -116,7 +116,7 @@ final class ApplyContext {
             }
             entryTime = envelope.timeNanoseconds
             // From the first agreement on, no single clock moves the store's time.
-            if agreedTime.agreedRound == 0 || StoreMutant.oneClockMovesTime { logTime = max(logTime, entryTime) }
+            if agreedTime.agreedRound == 0 { logTime = max(logTime, entryTime) }
             try digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)
             outcome = try execute(envelope)
         }
@@ -156,9 +156,6 @@ final class ApplyContext {
     }
 
     private func execute(_ envelope: CommandEnvelope) throws(StoreError) -> [UInt8] {
-        if StoreMutant.passesOverNewCommands, envelope.featureLevel >= FeatureLevel.tables {
-            return OutcomeCodec.encode(.none)
-        }
         try expireOutcomes()
         vectors = database.hasStandIn(for: .vectors) ? nil : envelope.vectors
         caller = envelope.caller
@@ -167,14 +164,11 @@ final class ApplyContext {
             caller = nil
         }
         var applier = Applier(context: self)
-        guard var idempotency = envelope.idempotency else {
+        guard let idempotency = envelope.idempotency else {
             return OutcomeCodec.encode(try envelope.command.accept(&applier))
         }
-        if StoreMutant.sessionsIgnoreClient, let dash = idempotency.key.lastIndex(of: "-") {
-            idempotency.key = String(idempotency.key[dash...])
-        }
         if let earlier = try keptOutcome(idempotency.key) {
-            return earlier.requestDigest == idempotency.requestDigest || StoreMutant.sessionsIgnoreClient
+            return earlier.requestDigest == idempotency.requestDigest
                 ? earlier.outcome : OutcomeCodec.encode(.idempotencyMismatch)
         }
         let outcome = OutcomeCodec.encode(try envelope.command.accept(&applier))

@@ -44,7 +44,7 @@ extension ApplyContext {
 
     /// Whether some namespace stands under it, and that is kept.
     func isKeptStandard(_ memory: Memory) throws(StoreError) -> Bool {
-        guard meta.keepsPromises, !StoreMutant.policyAges, standardsCount > 0 else { return false }
+        guard meta.keepsPromises, standardsCount > 0 else { return false }
         return try row("SELECT 1 FROM standards WHERE standard_id = ?1 LIMIT 1", [.text(memory.id)]) { _ in true }
             ?? false
     }

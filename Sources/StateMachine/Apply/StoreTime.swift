@@ -17,7 +17,7 @@ extension ApplyContext {
 
     /// What destroys by time does not reach beyond the time that the nodes agree on.
     func isBelievable(cutOff: String) -> Bool {
-        guard meta.keepsPromises, !StoreMutant.collectsByOneClock, agreedTime.agreedRound > 0,
+        guard meta.keepsPromises, agreedTime.agreedRound > 0,
             let instant = Timestamp.parse(cutOff)
         else { return true }
         return Timestamp.difference(instant, logTime) <= Self.aheadNanosecondsMax

@@ -103,7 +103,6 @@ struct RecallContents {
             if !isKnown || UInt64(bitPattern: all.int64(1)) > coveredIndex { wanted.append(row) }
         }
         removeUnknown()
-        if StoreMutant.forgetsVectorsOfInstall { return }
         let one = try database.statement("SELECT model, vector FROM vectors WHERE row = ?1")
         defer { one.reset() }
         for row in wanted.sorted() {

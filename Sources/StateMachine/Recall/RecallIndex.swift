@@ -93,7 +93,6 @@ final class RecallIndex: Sendable {
 
     /// Notices every row that has no vector of the model.
     func noticeAll(rows: [Int64]) {
-        if StoreMutant.forgetsVectorsOfInstall { return }
         // Apply and reads take turns with it.
         for start in stride(from: 0, to: rows.count, by: 1_000) {
             state.withLock { state in
@@ -140,7 +139,7 @@ final class RecallIndex: Sendable {
 extension RecallIndex.State {
     /// All rows without a vector; empty when they are too many to wait for.
     mutating func awaitingRows() -> [Int64] {
-        guard let vectors, directory.count > vectors.count, !StoreMutant.forgetsVectorsOfInstall,
+        guard let vectors, directory.count > vectors.count,
             directory.count - vectors.count <= AwaitingRows.countMax
         else { return [] }
         if !awaiting.isComplete {

@@ -21,11 +21,6 @@ extension StoreReader {
 
     /// Live rows with all words of the text, best first. A row without a score comes last.
     public func search(_ query: SearchQuery, now: String) throws(StoreError) -> [Memory] {
-        #if MUTANTS
-        if StoreMutant.filtersAfterCut, let wider = query.withoutFilters {
-            return try search(wider, now: now).filter { query.passes($0) }
-        }
-        #endif
         var parts = QueryParts()
         parts.require("memories_fts MATCH ?", .text(fullTextQuery(query.text, join: .all)))
         parts.requireLive(now: now)
@@ -49,13 +44,6 @@ extension StoreReader {
 
     /// The best live rows that pass every condition, in order, as many as the limit and the token budget allow.
     public func recall(_ query: RecallQuery, now: String) throws(StoreError) -> RecallResult {
-        #if MUTANTS
-        if StoreMutant.filtersAfterCut, let wider = query.withoutFilters {
-            var result = try recall(wider, now: now)
-            result.hits.removeAll { !query.passes($0.memory) }
-            return result
-        }
-        #endif
         var query = query
         query.namespace = query.namespace.map(spelled)
         if query.ranking == .keyword || index.model == nil { query.vector = nil }

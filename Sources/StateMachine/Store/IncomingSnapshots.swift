@@ -149,7 +149,7 @@ extension MemoryStore {
         guard var current = state, current.identifier == identifier else { return }
         let end = offset + UInt64(bytes.count)
         if end >= current.syncedBytes + options.incomingSyncBytes || end == current.content.sizeBytes {
-            if !StoreMutant.publishesUnsyncedSnapshot { try files.syncFile(path) }
+            try files.syncFile(path)
             current.syncedBytes = end
             try directory.writeIncoming(current)
         }

@@ -24,7 +24,6 @@ struct InstalledPosition: Hashable, Sendable {
     func write(generationPath: String, files: any StoreFiles) throws(StoreError) {
         let path = generationPath + "/" + Self.name
         let line = CheckedLine.encode("\(index) \(term)")
-        if StoreMutant.publishesUnsyncedSnapshot { return try files.writePiece(path, atBytes: 0, line) }
         try files.replace(path, with: line, directory: generationPath)
     }
 }

@@ -64,9 +64,6 @@ public final class MemoryStore: @unchecked Sendable {
         }
         try directory.removeLeftovers(keeping: number)
         let generation = Generation(number: number, directory: directory)
-        #if MUTANTS
-        try StoreFaults.stepBack(generation)
-        #endif
         let writer = try Writer(generation: generation, options: options)
         try directory.removeStaleIncoming(appliedIndex: writer.context.meta.applied.index)
         let installed = try InstalledPosition.read(
@@ -307,11 +304,6 @@ public final class MemoryStore: @unchecked Sendable {
         let next = old.generation.number + 1
         let install = SnapshotInstall(directory: directory, options: options, step: installStep)
         try install.verify(snapshotPath, index: index, term: term)
-        #if MUTANTS
-        if StoreMutant.adoptsUninstalledSnapshot {
-            try StoreFaults.adopt(InstalledPosition(index: index, term: term), by: old)
-        }
-        #endif
         let fresh: Writer
         do {
             fresh = try install.run(

@@ -116,7 +116,7 @@ final class ReaderPool: @unchecked Sendable {
         generation = next
         currentIndex = index
         let old = idle
-        if !StoreMutant.readsReplacedRows { idle = [] }
+        idle = []
         pthread_cond_broadcast(returned)
         pthread_mutex_unlock(mutex)
         // Outside the lock: closing connections touches files.

@@ -68,9 +68,6 @@ final class PinnedState: @unchecked Sendable {
         }
         do {
             try copyPages(from: source)
-            #if MUTANTS
-            if StoreMutant.snapshotLosesSessions { try StoreFaults.removeSessions(fromSnapshot: path, files: files) }
-            #endif
             try files.syncFile(path)
             return .success(
                 StoreSnapshot(
@@ -138,13 +135,11 @@ struct SnapshotInstall {
         try reached(.begin)
         try directory.makeGeneration(number)
         try reached(.generationMade)
-        if !StoreMutant.publishesUnsyncedSnapshot { try directory.files.syncFile(snapshotPath) }
+        try directory.files.syncFile(snapshotPath)
         try directory.files.move(snapshotPath, to: directory.databasePath(number))
         try installed.write(generationPath: directory.generationPath(number), files: directory.files)
         try reached(.fileMoved)
-        if !StoreMutant.publishesUnsyncedSnapshot {
-            try directory.files.syncDirectory(directory.generationPath(number))
-        }
+        try directory.files.syncDirectory(directory.generationPath(number))
         try reached(.fileSynced)
         // Opened before the switch: a file that SQLite will not have must not become CURRENT.
         let generation = Generation(number: number, directory: directory)

@@ -58,7 +58,6 @@ final class Writer {
     /// Most of the work happens on another thread while applies go on; here only what came in meanwhile. Twice the
     /// allowance is the end of patience, so that the file stays bounded on any disk.
     private func checkpointIfDue() throws(StoreError) {
-        if StoreMutant.checkpointsUnsynced { return }
         bytesWritten += database.takePagesWritten() * pageBytes
         if background.isFinished || bytesWritten >= 2 * checkpointBytes {
             try checkpoint()
@@ -69,10 +68,6 @@ final class Writer {
 
     /// Syncs the write-ahead file, copies what no reader holds back into the database file and syncs that.
     func checkpoint() throws(StoreError) {
-        if StoreMutant.checkpointsUnsynced {
-            durableIndex = context.meta.applied.index
-            return
-        }
         try background.wait()
         var frames: Int32 = 0
         var moved: Int32 = 0

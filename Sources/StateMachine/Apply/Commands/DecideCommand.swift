@@ -45,9 +45,6 @@ extension ApplyContext {
                 "SELECT \(PendingRow.columns) FROM pending WHERE id = ?1", [.text(command.pendingID)],
                 { statement throws(StoreError) in try PendingRow(statement) })
         else { return .refused(.pendingMissing, detail: command.pendingID) }
-        if StoreMutant.executesDecidedAgain, row.status == PendingRow.approved, command.isApproval {
-            return try approve(&row, by: command.caller, command)
-        }
         guard row.status == PendingRow.pending else { return .refused(.alreadyDecided, detail: row.status) }
         guard command.isApproval else {
             row.status = PendingRow.rejected
@@ -72,7 +69,7 @@ extension ApplyContext {
 
     /// Finds the namespace where the memory that the action is about is now.
     private func namespace(of row: PendingRow) throws(StoreError) -> String {
-        guard meta.keepsPromises, !StoreMutant.asksFormerNamespace, let id = row.memoryID else { return row.namespace }
+        guard meta.keepsPromises, let id = row.memoryID else { return row.namespace }
         return try memory(id: id)?.memory.namespace ?? row.namespace
     }
 
@@ -84,7 +81,7 @@ extension ApplyContext {
         var votes = PendingVotes.decode(row.approvals)
         if votes.contains(where: { $0.agentID.hasSameBytes(as: voter) }) {
             // Fewer votes may be asked for than when the last one was given, and then nobody else need come.
-            if meta.keepsPromises, !StoreMutant.keepsOldQuorum, votes.count >= quorum {
+            if meta.keepsPromises, votes.count >= quorum {
                 return try approve(&row, by: voter, command)
             }
             return .voted(votes: votes.count, quorum: quorum)
@@ -169,7 +166,7 @@ extension ApplyContext {
     ) throws(StoreError) -> Outcome {
         switch action {
         case .store(var store):
-            if meta.keepsPromises, !StoreMutant.agesWhileWaiting {
+            if meta.keepsPromises {
                 store.expiresAt = Self.expiry(of: store, approvedAt: command.at)
             }
             store.id = command.freshID
@@ -179,7 +176,7 @@ extension ApplyContext {
             }
             return try perform(.store(store), caller: caller)
         case .delete(let delete):
-            let isHeld = meta.keepsPromises && !StoreMutant.deletesAnyVersion
+            let isHeld = meta.keepsPromises
             return try self.delete(DeleteCommand(id: delete.id, expectedVersion: isHeld ? delete.expectedVersion : nil))
         case .promote(var promote):
             promote.at = command.at

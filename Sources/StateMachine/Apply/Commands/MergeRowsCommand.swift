@@ -55,7 +55,7 @@ extension ApplyContext {
         var merged = merge(StoreCommand(memory), into: standing)
         if namesake == nil { (merged.namespace, merged.title) = (memory.namespace, memory.title) }
         let isOver =
-            !StoreMutant.importInheritsEnd && standing.expiresAt.map { !Timestamp.isLater($0, than: at) } ?? false
+            standing.expiresAt.map { !Timestamp.isLater($0, than: at) } ?? false
         if isOver {
             // It waits to be collected, and has no end to pass on.
             merged.expiresAt = merged.tier == .long && memory.tier != .long ? nil : memory.expiresAt
@@ -66,7 +66,7 @@ extension ApplyContext {
             // Being recalled may have made its life longer.
             merged.expiresAt = merged.expiresAt.map { Timestamp.latest($0, standing.expiresAt) }
         }
-        if !StoreMutant.importInheritsEnd, let end = merged.expiresAt, !Timestamp.isLater(end, than: at) {
+        if let end = merged.expiresAt, !Timestamp.isLater(end, than: at) {
             return report.skip(memory, "its life ended at \(end)")
         }
         var same = merged

@@ -77,7 +77,7 @@ extension ApplyContext {
         try setPolicy(command, on: memory.id)
         var parent = command.parent
         if parent == nil { parent = try detectedParent(of: command.namespace) }
-        if meta.keepsPromises, !StoreMutant.policyAges, let row = try self.memory(id: memory.id) {
+        if meta.keepsPromises, let row = try self.memory(id: memory.id) {
             try makePermanent(row, at: command.at)
         }
         try bindStandard(command.namespace, to: memory.id, parent: parent, at: command.at)

@@ -17,7 +17,7 @@ struct StoreBatchCommand: CommandDefinition {
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
         // A policy holds for many memories at once as it does for one.
-        let isGoverned = context.meta.keepsPromises && !StoreMutant.passesByPolicies
+        let isGoverned = context.meta.keepsPromises
         var outcomes: [Outcome] = []
         outcomes.reserveCapacity(stores.count)
         for store in stores {

@@ -112,14 +112,14 @@ extension ApplyContext {
         merged.tier = Tier.merged(existing: existing.tier, incoming: command.tier)
         let eitherLong = existing.tier == .long || command.tier == .long
         merged.expiresAt = eitherLong ? nil : command.expiresAt ?? existing.expiresAt
-        if meta.keepsPromises, !StoreMutant.importInheritsEnd, command.expiresAt == nil, let over = existing.expiresAt,
+        if meta.keepsPromises, command.expiresAt == nil, let over = existing.expiresAt,
             !Timestamp.isLater(over, than: command.at)
         {
             // What was over already has no end to pass on: nobody would ever see what is stored now.
             merged.expiresAt = nil
         }
         merged.metadata = MetadataFields.keepingAgent(of: existing.metadata, in: command.metadata)
-        if meta.keepsPromises, !StoreMutant.storingDropsPolicy {
+        if meta.keepsPromises {
             merged.metadata = MetadataFields.keepingPolicy(of: existing.metadata, in: merged.metadata)
         }
         merged.version = index

@@ -133,13 +133,13 @@ enum TouchRule {
         after.lastAccessedAt = at
         if let expiry = row.expiresAt {
             let next = row.tier == .short ? shortExpiry : row.tier == .mid ? midExpiry : expiry
-            after.expiresAt = keepsPromises && !StoreMutant.recallShortens ? Timestamp.latest(next, expiry) : next
+            after.expiresAt = keepsPromises ? Timestamp.latest(next, expiry) : next
         }
         if after.tier == .mid && after.accessCount >= promotionAccessCount {
             after.tier = .long
             after.expiresAt = nil
             after.updatedAt = at
-            if !keepsPromises || StoreMutant.recallChangesVersion { after.version = index }
+            if !keepsPromises { after.version = index }
             changed = true
         }
         if after.accessCount % priorityBumpEvery == 0 && after.priority < priorityMax {

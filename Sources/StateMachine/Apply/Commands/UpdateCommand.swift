@@ -117,7 +117,7 @@ extension ApplyContext {
 
     /// Where a memory is moved to, it is stored. Nobody waits for an update, so what would need approval there is refused.
     private func refusal(ofMoving memory: Memory, to namespace: String) throws(StoreError) -> Outcome? {
-        guard meta.keepsPromises, standardsCount > 0, !StoreMutant.passesByPolicies,
+        guard meta.keepsPromises, standardsCount > 0,
             !namespace.hasSameBytes(as: memory.namespace)
         else { return nil }
         let author = caller ?? MetadataFields(metadata: memory.metadata).agentID ?? ""

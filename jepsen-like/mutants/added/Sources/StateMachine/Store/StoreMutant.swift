@@ -1,11 +1,9 @@
 /// Bugs of the store to inject on purpose, one at a time, to prove that clients and their judges would notice them.
 ///
 /// Owns: the list and the switch; what a bug needs beyond a line left out is in `StoreFaults.swift`. Numbers are those of
-/// the project's mutation plan, as in the list of the consensus core (`Mutant`), which cannot be seen from here. Without
-/// the build flag `MUTANTS` every one of them is a constant `false`, which the optimiser removes together with everything
-/// behind it; no release has the flag. Must never: change anything while no mutant is chosen.
+/// the project's mutation plan, as in the list of the consensus core (`Mutant`), which cannot be seen from here.
+/// Must never: change anything while no mutant is chosen.
 
-#if MUTANTS
 public struct StoreMutant: Sendable, CustomStringConvertible {
     public let number: Int
     public let name: String
@@ -115,27 +113,3 @@ extension StoreMutant {
     static var readsReplacedRows: Bool { chosen == 75 }
     static var storingDropsPolicy: Bool { chosen == 76 }
 }
-#else
-/// Those that are asked for in the store's own lines; the others stand behind the flag altogether.
-enum StoreMutant {
-    @inline(__always) static var sessionsIgnoreClient: Bool { false }
-    @inline(__always) static var publishesUnsyncedSnapshot: Bool { false }
-    @inline(__always) static var checkpointsUnsynced: Bool { false }
-    @inline(__always) static var forgetsVectorsOfInstall: Bool { false }
-    @inline(__always) static var executesDecidedAgain: Bool { false }
-    @inline(__always) static var passesOverNewCommands: Bool { false }
-    @inline(__always) static var collectsByOneClock: Bool { false }
-    @inline(__always) static var oneClockMovesTime: Bool { false }
-    @inline(__always) static var recallShortens: Bool { false }
-    @inline(__always) static var agesWhileWaiting: Bool { false }
-    @inline(__always) static var deletesAnyVersion: Bool { false }
-    @inline(__always) static var asksFormerNamespace: Bool { false }
-    @inline(__always) static var policyAges: Bool { false }
-    @inline(__always) static var passesByPolicies: Bool { false }
-    @inline(__always) static var importInheritsEnd: Bool { false }
-    @inline(__always) static var keepsOldQuorum: Bool { false }
-    @inline(__always) static var recallChangesVersion: Bool { false }
-    @inline(__always) static var readsReplacedRows: Bool { false }
-    @inline(__always) static var storingDropsPolicy: Bool { false }
-}
-#endif

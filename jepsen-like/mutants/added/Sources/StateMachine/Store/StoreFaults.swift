@@ -1,8 +1,7 @@
 /// What the bugs of `StoreMutant` do where leaving out a line is not enough.
 ///
-/// Owns: the wrong work. All of it stands behind the build flag `MUTANTS`. Must never: run unless its mutant is chosen, or
+/// Owns: the wrong work. Must never: run unless its mutant is chosen, or
 /// end the process: a node with a bug has to go on, or no client could notice.
-#if MUTANTS
 enum StoreFaults {
     /// M27. The snapshot stays a sound database at the same position.
     static func removeSessions(fromSnapshot path: String, files: any StoreFiles) throws(StoreError) {
@@ -91,4 +90,3 @@ extension SearchQuery {
         return memory.tags.contains { $0.hasSameBytes(as: tag) }
     }
 }
-#endif
