@@ -237,7 +237,8 @@ let package = Package(
             ]),
         .testTarget(
             name: "StoreSimulationTests",
-            dependencies: ["StoreSimulation", "Simulator", "Raft", "StateMachine", "StoreMachine"]),
+            dependencies: ["StoreSimulation", "Simulator", "Raft", "StateMachine", "StoreMachine", "JSON"],
+            exclude: ["Fixtures"]),
         .testTarget(
             name: "JepsenLikeTests", dependencies: ["Simulator", "Checkers", "ModelChecker", "Raft", "RaftCore"]),
         .testTarget(
