@@ -1,6 +1,6 @@
 /// A request as bytes: built once, sent as often as needed.
 ///
-/// Owns: the request line, the headers and percent-encoding. Must never: let a value break out of its header line.
+/// A value must never break out of its header line, or it could inject headers of its own.
 import NIOCore
 
 /// One HTTP/1.1 request, independent of the node it goes to.

@@ -1,7 +1,7 @@
 /// Why a request did not get its answer.
 ///
-/// Owns: the failure of a whole call with fail-over. Must never: hide that a write may have
-/// taken effect.
+/// The error describes the whole call, across all nodes tried. If a write may have taken effect, the error must say so,
+/// because the caller then cannot safely repeat it.
 
 /// What one endpoint said or did, for the error that lists them all.
 public struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {

@@ -1,6 +1,4 @@
-/// How patient a client is and who it says it is.
-///
-/// Owns: the defaults. Must never: change after the client was made.
+/// A client's timeouts and identity, which are fixed when the client is created.
 
 public struct ClientOptions: Hashable, Sendable {
     /// Sent as `X-Agent-Id`; nil sends none.

@@ -1,6 +1,4 @@
 /// Who belongs to the cluster, and how a change of that went: the answers of `/cluster/v1/members` and its relatives.
-///
-/// Owns: reading these documents. Must never: interpret them.
 import JSON
 
 public struct ClusterMember: Hashable, Sendable {
@@ -66,7 +64,7 @@ public struct MembershipAnswer: Hashable, Sendable {
     public var isFinished: Bool
     /// What is still to come.
     public var pending: String
-    /// Of the members that were added, in the order in which they were asked for.
+    /// The ids of the added members, in the order of the request.
     public var ids: [UInt64]
     public var cluster: ClusterMembers
     /// The document as it came.

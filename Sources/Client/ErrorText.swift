@@ -1,7 +1,7 @@
-/// What a node says when it says no.
+/// Extracts the message from a node's error response.
 ///
-/// Owns: reading the three shapes of error bodies (JSON envelope, plain text, empty). Must never: throw; an unreadable
-/// error must not hide the error.
+/// The body may be a JSON envelope, plain text or empty. Nothing here throws, so that an unreadable body cannot hide
+/// the original error.
 import JSON
 import NIOCore
 

@@ -1,7 +1,7 @@
 /// The calls about the cluster itself: its members and its leader.
 ///
-/// Owns: paths, bodies, the reading of answers, and what may be asked a second time. Must never: repeat a change that a
-/// node may have made; a node that says 503 "nothing was changed", or that nobody reached, may be followed by another.
+/// A change that a node may have made is never sent again. The client tries another node only if the first was not
+/// reached or answered 503 "nothing was changed".
 import JSON
 
 extension MemoryClient {

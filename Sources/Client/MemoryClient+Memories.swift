@@ -1,7 +1,6 @@
-/// The calls about memories, typed.
+/// Typed calls for memories, search and recall.
 ///
-/// Owns: paths, bodies and the reading of answers (the HTTP contract's memories, search, recall). Must never: decide
-/// where a request goes.
+/// They build requests and decode answers; the client's fail-over chooses the node.
 import JSON
 
 /// Filters shared by list and search; nil leaves one out.

@@ -1,7 +1,7 @@
 /// A client of a whole cluster: asks one node and goes to the next by itself.
 ///
-/// Owns: one connection per endpoint, the endpoint that worked last, and the rules of fail-over. Must never: repeat a
-/// write without an idempotency key, or report success for anything but a node's answer.
+/// The client keeps one connection per endpoint and remembers which endpoint worked last. It never repeats a write that
+/// has no idempotency key, because the write could take effect twice.
 import NIOCore
 import NIOPosix
 

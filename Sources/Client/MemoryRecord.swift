@@ -1,6 +1,6 @@
 /// A memory as a node printed it.
 ///
-/// Owns: reading the fields of the wire shape. Must never: drop fields it does not know; `--json` passes them on.
+/// Unknown fields are kept, so that `--json` can pass them on.
 import JSON
 
 public struct MemoryRecord: Hashable, Sendable {
@@ -24,7 +24,7 @@ public struct MemoryRecord: Hashable, Sendable {
     public var priority: Int { fields["priority"]?.integerValue ?? 0 }
     public var confidence: Double { fields["confidence"]?.doubleValue ?? 0 }
     public var accessCount: Int { fields["access_count"]?.integerValue ?? 0 }
-    /// Only in recall results.
+    /// Only recall results have a score.
     public var score: Double? { fields["score"]?.doubleValue }
 
     private func text(_ key: String) -> String { fields[key]?.stringValue ?? "" }

@@ -1,6 +1,4 @@
 /// One node's own account of itself: `GET /cluster/v1/status`.
-///
-/// Owns: reading that document. Must never: interpret it.
 import JSON
 
 public struct NodeReport: Hashable, Sendable {

@@ -1,6 +1,6 @@
 /// What a caller wants stored, and what a node answered.
 ///
-/// Owns: the wire form of both. Must never: validate; the node does, and names field and limit.
+/// Validation is left to the node, whose error names the field and its limit.
 import JSON
 
 public struct StoreRequest: Hashable, Sendable {

@@ -1,7 +1,6 @@
 /// A database file of v0.6.3 (schema 16) or of a later release, read only.
 ///
-/// Owns: the columns of v0.6.3, which later releases still have. Must never: write to it, or take a file of an earlier
-/// schema for one.
+/// Only the columns of v0.6.3 are read, which later releases still have. Files of an earlier schema are refused.
 import CSQLite
 import Foundation
 import JSON
@@ -14,7 +13,7 @@ final class DatabaseImportSource: ImportSource {
     private(set) var counts: [(table: ImportTable, rows: Int)] = []
     private(set) var leftOut: [String] = []
     private(set) var warnings: [String] = []
-    /// Those that the file has, by table.
+    /// The columns that this file has, by table.
     private var columns: [ImportTable: [String]] = [:]
     /// The rowid behind which the next page begins.
     private var after: [ImportTable: Int64] = [:]

@@ -1,7 +1,6 @@
-/// A file that somebody wants to have imported, and what it is.
+/// Detects whether a file to import is a database or an export, and in which encoding it was saved.
 ///
-/// Owns: telling a database from an export from neither, in whatever encoding it was saved. Must never: change the
-/// file, or leave anything beside it.
+/// The file belongs to the user, so it is never changed and nothing is left beside it.
 import Foundation
 import Intake
 import Operations
@@ -47,7 +46,7 @@ enum ImportFile {
         return try JSONImportSource(text, path: path)
     }
 
-    /// Of the first line that is no UTF-8, from 1; nil when all of them are.
+    /// Returns the number of the first line that is not UTF-8, counted from 1, or nil if all lines are valid.
     private static func lineOfForeignByte(_ text: [UInt8]) -> Int? {
         guard String(validating: text, as: UTF8.self) == nil else { return nil }
         let lines = text.split(separator: 0x0A, omittingEmptySubsequences: false)
@@ -61,9 +60,9 @@ extension DatabaseImportSource {
     /// A database in WAL mode wants two files beside it. Where they cannot be made, as in a directory that is
     /// read-only, it is read as one that nobody changes; with rows in its write-ahead file, from a copy.
     struct Place {
-        /// For `sqlite3_open_v2` with `SQLITE_OPEN_URI`.
+        /// The URI to pass to `sqlite3_open_v2` with `SQLITE_OPEN_URI`.
         var address: String
-        /// To be removed at the end.
+        /// The path of a temporary copy, which has to be removed afterwards.
         var copy: String?
 
         init(_ path: String, query: String = "", copy: String? = nil) {

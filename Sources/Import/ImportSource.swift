@@ -1,6 +1,6 @@
 /// Rows of another store, as the JSON objects that the import route takes, one table after the other.
 ///
-/// Owns: the order, which is that of dependence: memories before what names them. Must never: hold more than a batch.
+/// Memories come before the rows that refer to them. Rows are handed out one batch at a time to bound memory.
 import JSON
 import Operations
 
@@ -15,7 +15,7 @@ public protocol ImportSource {
     mutating func next(_ table: ImportTable, limit: Int) throws(OperationsError) -> [JSONValue]
 }
 
-/// In the order of import; raw values are members of the request.
+/// The tables in the order of import. Their raw values are the keys in the request.
 public enum ImportTable: String, Sendable, CaseIterable {
     case memories, links, aliases, archived, standards
 }

@@ -1,8 +1,7 @@
 /// Brings a v0.6.3 database or export into a cluster, batch by batch.
 ///
-/// Owns: the batches and their keys. Each batch is one command under a key made of the run and its content: sent again, it
-/// is answered by its key. Another run looks at every row anew: what was deleted since comes back, what is the same stays.
-/// Must never: go on after a batch that failed.
+/// Each batch is one command whose idempotency key derives from the run and the content, so a retry takes effect once.
+/// A new run has new keys and therefore restores what was deleted since. The import stops at the first failed batch.
 import Client
 import JSON
 import Operations

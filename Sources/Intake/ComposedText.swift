@@ -1,9 +1,8 @@
 /// Names that look alike and have other bytes: `é` is one character to most keyboards, and an `e` with an accent behind
 /// it in file names of a Mac.
 ///
-/// Owns: the form in which names are compared, Unicode's NFC. Apply depends on it, and nodes may be built with other
-/// versions of Unicode: a text with characters younger than the oldest of them is its own form. Must never: be stored
-/// in a name's place.
+/// Names are compared in Unicode's NFC but stored as typed. Apply depends on this form, and nodes may be built with
+/// different versions of Unicode. A text with characters that the oldest of them lacks is therefore left as it is.
 import Foundation
 
 public enum ComposedText {

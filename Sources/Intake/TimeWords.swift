@@ -1,7 +1,6 @@
 /// The words of a written time, read from left to right.
 ///
-/// Owns: the grammar: which word is the day, the clock, the offset. Must never: guess which number is the month: either the
-/// year stands first, or the month has its name.
+/// The parser never guesses which number is the month: either the year comes first, or the month is given by name.
 
 struct TimeWords {
     private let bytes: [UInt8]

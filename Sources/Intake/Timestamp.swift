@@ -1,7 +1,7 @@
 /// RFC 3339 text of an instant and back, in the exact form of v0.6.3: `+00:00`, and 0, 3, 6 or 9 fractional digits.
 ///
-/// Owns: the arithmetic of the proleptic Gregorian calendar. What people write in other forms is read by `WrittenTime`.
-/// Must never: read a clock or a locale, or read a text otherwise than it did before: apply depends on it.
+/// Dates use the proleptic Gregorian calendar; `WrittenTime` reads other forms. Apply depends on this code, so it must
+/// not read a clock or locale, and must never change how it parses a text: replicas would diverge.
 
 public enum Timestamp {
     public static let nanosecondsPerSecond: Int64 = 1_000_000_000
@@ -60,7 +60,7 @@ public enum Timestamp {
     /// The same instant in the stored form; nil when the text is not RFC 3339.
     public static func normal(_ text: String) -> String? { instant(text).map { self.text($0) } }
 
-    /// As `parse` reads it, without its limits.
+    /// Reads the same syntax as `parse`, but without its limits.
     public static func instant(_ text: String) -> Instant? {
         var scanner = Scanner(Array(text.utf8))
         guard let year = scanner.digits(4), scanner.take("-"), let month = scanner.digits(2), scanner.take("-"),
@@ -147,7 +147,7 @@ public enum Timestamp {
 
 /// A point in time of the years 0 to 9999, which are those that a text can name.
 public struct Instant: Hashable, Comparable, Sendable {
-    /// Since 1970-01-01T00:00:00Z.
+    /// The seconds since 1970-01-01T00:00:00Z.
     public private(set) var seconds: Int64
     /// 0 to 999 999 999, on top of them.
     public private(set) var nanoseconds: Int64
@@ -203,7 +203,7 @@ private struct Scanner {
 
     mutating func takeSeparator() -> Bool { take("T") || take("t") || take(" ") }
 
-    /// At least one digit; nanoseconds.
+    /// Reads a fraction of at least one digit and returns it in nanoseconds.
     mutating func fraction() -> Int64? {
         var nanoseconds: Int64 = 0
         var count = 0
@@ -227,7 +227,7 @@ private struct Scanner {
 }
 
 extension Timestamp {
-    /// By the instants they name; texts that name none are compared as bytes.
+    /// Compares two texts as instants, or as bytes if they do not name instants.
     public static func isLater(_ text: String, than other: String) -> Bool {
         guard let instant = parse(text), let otherInstant = parse(other) else {
             return other.utf8.lexicographicallyPrecedes(text.utf8)

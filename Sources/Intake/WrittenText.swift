@@ -1,7 +1,7 @@
 /// Text as people type it and as their editors and systems save it: the one way in for every surface and every file.
 ///
-/// Owns: which marks and line ends a text may have, and how what cannot be taken is named. Must never: change a text
-/// that can be stored as it is.
+/// This code decides which marks and line ends are accepted, and describes what it refuses. A text that can be stored
+/// as it is stays unchanged.
 
 public enum WrittenText {
     /// The bytes of a text as UTF-8 without a byte-order mark. UTF-16 and UTF-32 are known by their marks; without one,
@@ -48,7 +48,7 @@ public enum WrittenText {
             ? text : String(scalars[first...last])
     }
 
-    /// With the line ends of Unix, for whoever takes no others.
+    /// Converts line ends to LF, for receivers that accept no others.
     public static func withPlainLineEnds(_ text: String) -> String {
         guard text.utf8.contains(0x0D) else { return text }
         var bytes: [UInt8] = []
@@ -99,7 +99,7 @@ public enum WrittenText {
 /// A character that nobody can see, named so that it can be found.
 public struct ControlCharacter: Hashable, Sendable, CustomStringConvertible {
     public internal(set) var scalar: Unicode.Scalar
-    /// From 1; characters of Unicode, not bytes.
+    /// Lines and columns count from 1, in Unicode characters rather than bytes.
     public internal(set) var line: Int
     public internal(set) var column: Int
 

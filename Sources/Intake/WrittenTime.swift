@@ -1,7 +1,7 @@
 /// A time as people, programs and other stores write it: the one reader for every surface and every file.
 ///
-/// Owns: which forms there are, and what a time without an offset means. A form that could mean two times, such as
-/// 01/02/2026, is none of them. Must never: read a clock or the machine's zone; who knows the zone brings it along.
+/// Ambiguous forms such as 01/02/2026 are refused. The reader consults neither the clock nor the machine's time zone; a
+/// caller that knows the zone passes it in.
 
 public struct WrittenTime: Hashable, Sendable {
     /// What the clock on the wall shows, as seconds since 1970 if it hung in Greenwich, to the seconds that it is ahead.
@@ -13,9 +13,9 @@ public struct WrittenTime: Hashable, Sendable {
     /// Longer than any form; a fraction may have any number of digits.
     public static let bytesMax = 128
 
-    /// Of a day that stands alone, its first.
+    /// The instant that was named. A date without a time gives the first instant of that day.
     public let instant: Instant
-    /// Of a day that stands alone, its last; otherwise `instant`.
+    /// This equals `instant`, except that a date without a time gives the last instant of that day.
     public let end: Instant
 
     /// - Parameters:
@@ -56,7 +56,7 @@ public struct WrittenTime: Hashable, Sendable {
 /// A date by the calendar, and what stood beside it.
 struct CalendarTime {
     struct Clock {
-        /// Since midnight.
+        /// The seconds since midnight.
         var seconds: Int64
         var nanoseconds: Int64
     }

@@ -1,6 +1,6 @@
 /// Why a text is not JSON, and where.
 ///
-/// Owns: the kinds of failure. Must never: carry the offending document itself into logs.
+/// An error never contains the document itself, because errors end up in logs.
 
 public struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
     public enum Kind: Hashable, Sendable {

@@ -1,7 +1,7 @@
 /// The members of a JSON object, kept in the order the canonical encoding wants.
 ///
-/// Owns: the order (bytewise by UTF-8 key) and the uniqueness of keys. Must never: compare keys by Unicode equivalence,
-/// which would make two different byte strings one key.
+/// Keys are unique and sorted by their UTF-8 bytes. Swift's string comparison is avoided, because Unicode equivalence
+/// would make two different byte strings one key.
 
 public struct JSONObject: Hashable, Sendable {
     public struct Member: Hashable, Sendable {

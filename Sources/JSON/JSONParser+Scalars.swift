@@ -1,7 +1,6 @@
 /// Strings and numbers of the parser.
 ///
-/// Owns: escapes, UTF-8 validity, number grammar. Must never: replace bad bytes by U+FFFD, or round an integer silently
-/// while 64 bits hold it.
+/// Invalid UTF-8 is an error rather than replaced by U+FFFD, and an integer that fits in 64 bits is never rounded.
 
 extension JSONParser {
     /// Reads a string whose opening quote is at `offset`.

@@ -1,7 +1,6 @@
 /// A strict RFC 8259 parser over bytes.
 ///
-/// Owns: turning bytes into a `JSONValue`. Must never: accept what the RFC forbids, recurse without a bound, or read
-/// past the buffer.
+/// Its input comes from the network, so nesting is limited and no read may pass the end of the buffer.
 
 extension JSONValue {
     /// Parses exactly one document.

@@ -1,14 +1,13 @@
 /// A JSON document as a value.
 ///
-/// Owns: the value and its convenience accessors. Must never: depend on Foundation, lose the difference between an
-/// integer and a fraction, or compare keys by anything but their bytes.
+/// Integers and fractions stay distinct, and keys are compared by their bytes. The type does not depend on Foundation.
 
 /// One JSON value. Numbers without fraction or exponent stay integers when they fit 64 bits.
 public enum JSONValue: Hashable, Sendable {
     case null
     case bool(Bool)
     case integer(Int64)
-    /// Only values above `Int64.max`.
+    /// This case holds only values above `Int64.max`.
     case unsigned(UInt64)
     /// Always finite when it comes from the parser.
     case double(Double)
@@ -76,7 +75,7 @@ extension JSONValue: ExpressibleByBooleanLiteral, ExpressibleByIntegerLiteral,
     public init(floatLiteral value: Double) { self = .double(value) }
     public init(stringLiteral value: String) { self = .string(value) }
     public init(arrayLiteral elements: JSONValue...) { self = .array(elements) }
-    /// Of equal keys the last one stays.
+    /// If a key occurs twice, its last value wins.
     public init(dictionaryLiteral elements: (String, JSONValue)...) {
         var object = JSONObject()
         for (key, value) in elements { object[key] = value }

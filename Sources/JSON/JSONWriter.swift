@@ -1,7 +1,7 @@
 /// Appends canonical JSON to bytes: compact, keys in the order the caller writes them (canonical callers write them
 /// sorted bytewise), slashes and non-ASCII not escaped, whole doubles with a fraction, shortest round-trip digits.
 ///
-/// Owns: the bytes of the encoding. Must never: build a tree; hot paths write their fields straight into it.
+/// The writer builds no tree, so hot paths can write their fields straight into the output.
 
 public struct JSONWriter: Sendable {
     public private(set) var bytes: [UInt8]

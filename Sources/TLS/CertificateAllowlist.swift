@@ -1,7 +1,7 @@
 /// The client certificates that a server lets in, each by the SHA-256 of its bytes.
 ///
-/// Owns: the grammar of the file, which is that of v0.6.3. Must never: judge a certificate by anything else than its
-/// fingerprint: who is on the list may be expired, and signed by anybody.
+/// The file has the format of v0.6.3. Only the fingerprint counts: a listed certificate is accepted even if it has
+/// expired, and whoever signed it.
 public struct CertificateAllowlist: Sendable {
     private static let digestBytes = 32
 

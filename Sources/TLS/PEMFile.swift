@@ -1,6 +1,6 @@
 /// Certificates and keys in PEM files.
 ///
-/// Must never: ask a terminal for a passphrase, which OpenSSL does unless it is told not to.
+/// Reading a key must never prompt for a passphrase, which OpenSSL does unless it is told not to.
 import COpenSSL
 
 enum PEMFile {
@@ -10,7 +10,7 @@ enum PEMFile {
         fileprivate init(_ pointer: OpaquePointer) { self.pointer = pointer }
         deinit { X509_free(pointer) }
 
-        /// For a function that takes the certificate over.
+        /// Adds a reference, for passing the certificate to a function that takes ownership of it.
         func retained() -> OpaquePointer {
             X509_up_ref(pointer)
             return pointer

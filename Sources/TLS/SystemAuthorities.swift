@@ -1,7 +1,7 @@
 /// Where this system keeps the certificates of the authorities that it trusts, and whether there are any.
 ///
-/// Slim images come without them. That is no reason not to start, only for https to fail, so it is looked at when a
-/// server's certificate was not accepted. Must never: decide whom to trust; OpenSSL reads the same places.
+/// Slim images have none. A node can run without them, so they are looked for only to explain why a server's
+/// certificate was rejected. Trust itself is decided by OpenSSL, which reads the same places.
 import COpenSSL
 
 #if canImport(Glibc)
@@ -17,7 +17,7 @@ struct SystemAuthorities {
     /// Certificates in files of their own.
     var directories: [String]
 
-    /// As OpenSSL has it, after the variables that change it.
+    /// OpenSSL's default locations, or those that its environment variables name instead.
     static var places: SystemAuthorities {
         func place(_ variable: UnsafePointer<CChar>?, _ usual: UnsafePointer<CChar>?) -> String {
             if let variable, let value = getenv(variable) { return String(cString: value) }

@@ -1,7 +1,7 @@
 /// What all connections of one kind have in common: certificate and key, whom to trust, whom to let in.
 ///
-/// Owns: OpenSSL's context, made once, because making it reads files and is what many connections share. Must never:
-/// change after it was made, or verify less than the chain and the name of a server, unless a person asked for just that.
+/// OpenSSL's context is created once, because that reads files, and is never changed, because connections share it. A
+/// client verifies both the chain and the name of a server unless the user explicitly turns that off.
 import COpenSSL
 
 public final class TLSContext: Sendable {

@@ -1,10 +1,10 @@
 /// TLS on a channel: what comes from the socket is decrypted, what goes to it is encrypted.
 ///
-/// Owns: the handshake and its deadline, both ends of the conversation, and the promise of every write until the channel
-/// takes it over. Decrypts all that arrives as it arrives, because whoever reads has asked for it; encrypts all that is
-/// flushed at once, so that the channel's own buffer is the measure of back-pressure. What is written before the
-/// handshake is done waits here, no longer than its deadline. Must never: let a plain byte out, deliver one before the
-/// peer was verified, or take the end of the socket for the end of what the peer wanted to say.
+/// Incoming bytes are decrypted as they arrive. Flushed writes are encrypted at once, so the channel's own buffer
+/// measures back-pressure. Writes made during the handshake wait here, at most until its deadline.
+///
+/// No plaintext may reach the socket, and none is delivered before the peer is verified. A closed socket is not taken
+/// for a clean end of TLS, because the data may have been truncated.
 import NIOCore
 
 /// Sent up the pipeline when the connection is private. A client of TLS 1.3 gets it before the server has judged the

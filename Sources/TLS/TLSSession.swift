@@ -1,7 +1,7 @@
 /// One connection's TLS between two buffers: encrypted bytes in, encrypted bytes out, no socket.
 ///
-/// Owns: OpenSSL's connection. Lives on one event loop. Must never: be asked for anything after it has failed, or leave
-/// an error in the queue that all connections of a thread share.
+/// A session lives on one event loop and must not be used after it has failed. It must leave OpenSSL's error queue
+/// empty, because all connections of a thread share that queue.
 import COpenSSL
 import NIOCore
 
@@ -104,7 +104,7 @@ final class TLSSession {
         return step(result)
     }
 
-    /// Tells the peer that nothing more comes. Only after the handshake.
+    /// Tells the peer that nothing more comes. The handshake must be complete.
     func end() {
         ERR_clear_error()
         // Zero means that the peer has not said the same yet, which is no error.

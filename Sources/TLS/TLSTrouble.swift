@@ -1,6 +1,6 @@
 /// Why TLS failed on a connection, for whoever only hears that it closed.
 ///
-/// Owns: the last reason. Must never: keep an error from those behind it.
+/// The last error is recorded and still passed on to the handlers further down the pipeline.
 import NIOCore
 import Synchronization
 

@@ -1,6 +1,6 @@
 /// Small files as people save them: certificates, keys, lists.
 ///
-/// Must never: take a file whole that is larger than any of these can be.
+/// The size is limited, so that a wrong path cannot load a huge file into memory.
 #if canImport(Glibc)
 import Glibc
 #elseif canImport(Musl)

@@ -1,6 +1,6 @@
 /// What was written and not encrypted yet, each with the promise of whoever wrote it.
 ///
-/// Owns: that every promise given to it is handed on or failed, once.
+/// Each promise is handed on or failed exactly once, so that no writer waits forever.
 import NIOCore
 
 struct WaitingWrites {

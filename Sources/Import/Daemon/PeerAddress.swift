@@ -1,6 +1,6 @@
 /// Base address of a node of v0.6.3, as `--peers` names it.
 ///
-/// Owns: reading it, and the text under which progress is kept. Must never: look a name up.
+/// Progress is saved under the text of the address. Host names are not resolved here.
 import Client
 import Operations
 

@@ -1,7 +1,7 @@
 /// Requests to one node of v0.6.3 over a connection that is kept.
 ///
-/// Owns: the connection and the heads of its requests. A peer may close a connection that was idle just when it is used
-/// again: then the request goes out once more, as hearing it twice does no harm. Must never: try again for another reason.
+/// A peer may close an idle connection just as it is reused. Only in that case is a request sent again, which is
+/// harmless because these requests are idempotent.
 import Client
 import NIOCore
 import NIOPosix
@@ -9,7 +9,7 @@ import Operations
 import TLS
 
 actor PeerLine {
-    /// As patient as v0.6.3.
+    /// This is the timeout that v0.6.3 uses.
     private static let timeoutMilliseconds: Int64 = 30_000
     private static let answerBytesMax = 1 << 30
 

@@ -1,7 +1,7 @@
-/// A memory that has another title or namespace by now, for a node of v0.6.3, which skips it as long as it has the old one.
+/// Carries a change of title or namespace to a node of v0.6.3, which ignores such a row while it has the old one.
 ///
-/// Owns: the only way there that v0.6.3 understands: without the old row it takes the new one. Its links go with the old
-/// row, so they come again. Must never: remove a row that is newer than the one that comes, or one that has the same name.
+/// The old row is deleted and the new one sent, followed by the links that the deletion removed. The peer's row is
+/// never deleted if it is newer than ours or already has the same name.
 import Client
 import JSON
 import Operations

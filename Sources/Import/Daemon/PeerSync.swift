@@ -1,7 +1,7 @@
 /// Brings the cluster and one node of v0.6.3 to the same rows: first what the peer has, then what the cluster has.
 ///
-/// Owns: one peer's cycle, and which rows a side will not take; those are named once and tried again after a restart. Must
-/// never: carry a row back to where it came from.
+/// A row is never sent back to where it came from. A row that one side refuses is reported once and tried again after a
+/// restart.
 import Client
 import JSON
 import Operations
@@ -17,7 +17,7 @@ struct PeerSync {
     private let client: MemoryClient
     private let ledger: SyncLedger
     private let connection: PeerLine
-    /// For people.
+    /// Reports a message to the user.
     private let remark: @Sendable (String) -> Void
     private var pulls: ReadCourse
     private var pushes: ReadCourse

@@ -1,9 +1,8 @@
 /// How far the rows of one side were read, by the times they bear.
 ///
-/// Owns: from when the next reading begins. Times only save work: rows can come in with an earlier one, because a clock was
-/// slow, they were imported or they came from a third store. So the newest seconds are read again each time, a time ahead
-/// of this clock is not believed, and everything is read again now and then. Must never: outlive the process; what was
-/// exchanged is in the ledger.
+/// Time stamps only save work, because a row can arrive with an old one: from a slow clock, an import or a third store.
+/// Each pass therefore rereads the newest seconds and distrusts future times, and now and then everything is reread.
+/// This position is not saved; the ledger records what was exchanged.
 struct ReadCourse: Sendable {
     private static let overlapNanoseconds: Int64 = 10 * 1_000_000_000
     /// Reading everything takes at most one part in so many of the time.

@@ -1,7 +1,6 @@
 /// `mneme sync-daemon`: keeps a cluster and nodes of v0.6.3 at the same rows, through the public routes of both.
 ///
-/// Owns: the life of one loop for each peer, and what people read of it. Must never: let one peer hold up another, or end
-/// because one fails.
+/// Each peer has its own loop, so a slow or failing peer neither delays the others nor ends the daemon.
 import Client
 import Operations
 import TLS
@@ -9,7 +8,7 @@ import TLS
 public struct SyncDaemon: Sendable {
     public struct Options: Sendable {
         public var peers: [PeerAddress]
-        /// Of the cluster's nodes.
+        /// The addresses of the cluster's nodes.
         public var endpoints: [Endpoint]
         public var clusterAPIKey: String?
         /// Sent to the peers.
@@ -19,7 +18,7 @@ public struct SyncDaemon: Sendable {
         public var interval: Duration = .seconds(2)
         public var batchSize = 500
         public var stateFile: String
-        /// Between two readings of everything.
+        /// The pause between two full passes over all rows.
         public var wholePause: Duration = .seconds(30)
         public var certificateFile: String?
         public var keyFile: String?
@@ -61,7 +60,7 @@ public struct SyncDaemon: Sendable {
                 limits: HTTPConnection.Limits(responseBytesMax: 1 << 30)))
     }
 
-    /// Until the task is cancelled.
+    /// Syncs with all peers until the task is cancelled.
     public func run() async {
         await withTaskGroup { group in
             for peer in options.peers { group.addTask { await run(peer) } }

@@ -1,8 +1,8 @@
-/// Which version of each memory went over which line, so that none goes twice, after a restart neither.
+/// The state file that records which version of each memory was exchanged, so that a restart sends nothing twice.
 ///
-/// Owns: the state file. It holds no times: a row is new when its version is not noted, whatever any clock says. That also
-/// keeps what was deleted on one side from coming back: the other side's copy is known already. Progress belongs to the
-/// cluster and the peer's address together. Must never: note a row before the side it went to has answered.
+/// It holds no times: a row is new if its version is not recorded, whatever any clock says. That also keeps a deleted
+/// row from coming back, since the other side's copy is already known. Progress is kept per cluster and peer address. A
+/// row is recorded only after its receiver has answered, or a crash could lose it.
 import Operations
 
 actor SyncLedger {

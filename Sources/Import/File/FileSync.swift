@@ -1,7 +1,7 @@
 /// `mneme sync`: brings a cluster and a database file of v0.6.3 to the same rows, one way or both.
 ///
-/// Owns: the order of the steps. All that the file needs is known before it is touched, and what the cluster had at the
-/// beginning is what goes into the file. Must never: write a row of the file back into it.
+/// Everything that the file needs is fetched before the file is changed. It receives what the cluster had at the start,
+/// so that its own rows are never written back into it.
 import Client
 import JSON
 import Operations

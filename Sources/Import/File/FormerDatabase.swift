@@ -1,8 +1,8 @@
 /// A database file of v0.6.3 (schema 16) that rows of this cluster are compared with or written into.
 ///
-/// Owns: the statements that merge them, by the rules of v0.6.3, in one transaction: all of it is there afterwards or
-/// nothing. The file's own triggers keep its text index. Must never: write into a file that lacks what these statements
-/// rely on, or hold its lock while rows are still on their way.
+/// Rows are merged by the rules of v0.6.3 in one transaction, and the file's own triggers update its text index. A file
+/// that lacks a required trigger or index is never written. The lock is not held while rows are being fetched, because
+/// v0.6.3 may be using the file.
 import JSON
 import Operations
 

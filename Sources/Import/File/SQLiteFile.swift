@@ -1,6 +1,6 @@
-/// One connection to a SQLite file, as far as this room needs it.
+/// A minimal connection to a SQLite file, with its prepared statements.
 ///
-/// Owns: the connection and its prepared statements. Must never: be used from two places at once; who holds it sees to that.
+/// It is not thread-safe, so its owner must serialise access.
 import CSQLite
 import Operations
 
@@ -24,7 +24,7 @@ final class SQLiteFile {
             }
         }
     }
-    /// For as long as another process may keep the file to itself.
+    /// How long to wait for a lock that another process holds.
     private static let patienceMilliseconds: Int32 = 10_000
 
     let path: String

@@ -1,7 +1,7 @@
 /// Brings rows to a store that answers like `POST /api/v1/sync/push`, and finds out which ones it will not take.
 ///
-/// Owns: the size of a push, and the search for the row that spoils it. Must never: take a store's own trouble for a
-/// row's fault, or let one row keep the others back.
+/// When a push is refused, the offending row is searched for, so that it does not hold back the others. A failure of
+/// the store itself must not be blamed on a row.
 import Client
 import JSON
 import Operations

@@ -1,8 +1,8 @@
 /// All rows of a store that changed after a time, page by page, through `GET /api/v1/sync/since`.
 ///
-/// Owns: where the next page begins. v0.6.3 may end a page among rows of one time and then never shows the rest, so the
-/// last time of a full page is asked for again, with more rows where all of a page have one time. Must never: skip a row
-/// without saying so, or ask for the same page for ever.
+/// v0.6.3 may end a page among rows with the same time stamp and never show the rest. The last time of a full page is
+/// therefore requested again, with a larger page if all its rows share that time. Paging must always advance, and must
+/// report any rows it has to skip.
 import Client
 import JSON
 import Operations
@@ -67,7 +67,7 @@ struct RowPages {
         return rows
     }
 
-    /// As v0.6.3 compares them.
+    /// Compares times as text, because v0.6.3 does.
     private func isLater(_ time: String) -> Bool { since.map { $0.utf8.lexicographicallyPrecedes(time.utf8) } ?? true }
 
     /// More rows have this time than a page holds: only an export shows them all.

@@ -1,7 +1,6 @@
 /// The times of rows, as v0.6.3 writes them: RFC 3339, compared as text there and as instants here.
 ///
-/// Owns: the form in which it is asked for rows since a time. Must never: lose a digit of the fraction; two versions of a
-/// row may differ in it.
+/// Every digit of the fraction is kept, because two versions of a row may differ only there.
 import Intake
 
 #if canImport(Glibc)

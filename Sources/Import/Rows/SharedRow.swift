@@ -1,7 +1,6 @@
 /// A memory on its way between this cluster and a store of v0.6.3, in the form that both read.
 ///
-/// Owns: what makes two rows the same memory, and two copies the same version. Must never: judge whether a row is valid;
-/// whoever takes it in does.
+/// This type defines when two rows are the same memory and the same version. Validation is left to the receiver.
 import JSON
 
 struct SharedRow: Sendable {
