@@ -2,8 +2,8 @@ import Foundation
 
 /// Unicode's canonical decomposition of one character (the character-wise part of NFD).
 ///
-/// Owns: the table, made once per process. Must never: be applied to a whole text at once: the tokeniser reads a text
-/// character by character and stops early, so a hostile text costs no more than what is read of it.
+/// The table is built once per process. It is applied to single characters, never to a whole text, because the
+/// tokeniser stops early and a huge text should cost no more than the part that is read.
 struct CanonicalDecomposition: Sendable {
     static let shared = CanonicalDecomposition()
 

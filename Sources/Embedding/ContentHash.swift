@@ -1,6 +1,4 @@
 /// SHA-256 of a run of bytes, through the system's libcrypto.
-///
-/// Owns: the value and how it is made. Must never: be made of less than all the bytes.
 import COpenSSL
 
 struct ContentHash: Hashable, Sendable {

@@ -2,8 +2,8 @@ import Synchronization
 
 /// Remembers the vectors of texts that were embedded lately, by the SHA-256 of the text.
 ///
-/// Owns: at most `capacity` vectors (1.6 KB each). Must never: keep a text; hold its lock while a vector is computed; serve
-/// two models (one cache belongs to one embedder).
+/// The cache holds at most `capacity` vectors (1.6 KB each) and no texts. Its lock is not held while a vector is
+/// computed. The key does not name the model, so each embedder needs its own cache.
 public final class EmbeddingCache: Sendable {
     public struct Statistics: Hashable, Sendable {
         public var hits = 0

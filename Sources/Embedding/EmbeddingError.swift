@@ -1,6 +1,6 @@
 /// Why there is no embedder, in words for the operator.
 ///
-/// Owns: the error type. Must never: carry a text that was to be embedded.
+/// These messages are logged, so they never contain a text that was to be embedded.
 
 public struct EmbeddingError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Path of the file that is at fault.

@@ -1,6 +1,6 @@
 /// One aligned allocation that is handed out piece by piece, once.
 ///
-/// Owns: the memory. Must never: hand out the same float twice, or more than it was made for.
+/// The pieces never overlap, and together they must fit the capacity chosen at the start.
 #if canImport(Glibc)
 import Glibc
 #elseif canImport(Musl)

@@ -1,6 +1,6 @@
 /// Which implementation of the kernels computes.
 ///
-/// Owns: the choice. Must never: offer one that this processor cannot run.
+/// Only implementations that this processor can run are offered.
 import CTensorKernels
 
 struct Kernels {

@@ -1,7 +1,7 @@
 /// A file in memory, read-only and by mapping, so that several nodes on one machine share one copy of the model.
 ///
-/// Owns: the mapping. Must never: write; be replaced in place while a node runs (a file that shrinks under a mapping stops
-/// the process, so `scripts/fetch-model` replaces by rename only).
+/// A file that shrinks under a mapping kills the process, so the model must not be overwritten while a node runs.
+/// `scripts/fetch-model` replaces it by renaming.
 #if canImport(Glibc)
 import Glibc
 #elseif canImport(Musl)

@@ -1,7 +1,7 @@
-/// The way from token ids to unit vectors.
+/// The forward pass, which turns token ids into unit vectors.
 ///
-/// Owns: the order of the steps. Must never: allocate, or let one text of a pass see another: only attention mixes tokens,
-/// and it runs text by text, so a text's vector has the same bits whatever it shares a pass with.
+/// It allocates nothing. Only attention mixes tokens, and it runs text by text, so a text's vector has the same bits
+/// whichever other texts share the pass.
 import CTensorKernels
 
 /// What one pass writes on the way, for up to `tokensMax` tokens. Belongs to one thread at a time.

@@ -1,7 +1,7 @@
 /// The weights of all-MiniLM-L6-v2, laid out for the kernels.
 ///
-/// Owns: the packed copy of the matrices, and the mapped file, in which the rest (word vectors, biases) is read in place.
-/// Must never: change after `init`; accept a file whose tensors differ from the architecture below.
+/// Matrices are copied into a packed layout; word vectors and biases are read in place from the mapped file. Nothing
+/// changes after `init`, so threads can share a model. A file whose tensors differ from the architecture is refused.
 import CTensorKernels
 
 final class MiniLMModel: @unchecked Sendable {

@@ -1,7 +1,7 @@
 /// The tensors of a safetensors file: eight bytes of header length, a JSON header, then the numbers.
 ///
-/// Owns: the check of everything the header claims. Must never: hand out a pointer that does not lie wholly inside the
-/// file, or crash on a file that is truncated or made to deceive.
+/// Everything that the header claims is checked, so that a truncated or crafted file causes an error and never a
+/// pointer outside the mapping.
 import JSON
 
 struct ModelFile: Sendable {
@@ -67,7 +67,7 @@ struct ModelFile: Sendable {
             byteCount: offsets[1] - offsets[0])
     }
 
-    /// Of the whole file; reads all of it.
+    /// Hashes the whole file, which reads all of it.
     func contentHash() throws(EmbeddingError) -> ContentHash {
         guard let hash = ContentHash(of: file.bytes) else {
             throw EmbeddingError(file: file.path, message: "cannot be hashed: libcrypto does not offer SHA-256")

@@ -1,7 +1,7 @@
 /// What BERT's tokeniser does with a character: drop it, end a word at it, make a word of it, or add it to a word.
 ///
-/// Owns: the classes. Must never: depend on the locale. The rules are those of the tokeniser the model was trained with,
-/// so that equal text gives equal ids; the tests compare them with it for every character of Unicode.
+/// The rules are those of the tokeniser that the model was trained with, and do not depend on the locale. The tests
+/// compare the two for every Unicode character.
 
 enum ScalarClass {
     /// Control and format characters, NUL, the replacement character.

@@ -2,8 +2,8 @@ import Synchronization
 
 /// Scratch memory, lent to one embedding call at a time.
 ///
-/// Owns: what is idle. Must never: block a caller (it makes another scratch instead), or keep more than `idleMax` of them
-/// (2.5 MB each) after a burst.
+/// A caller never waits: if no buffer is idle, the pool makes another. After a burst it keeps at most `idleMax` of them
+/// (2.5 MB each).
 final class ScratchPool: Sendable {
     private let idleMax: Int
     private let idle = Mutex<[MiniLMScratch]>([])

@@ -1,7 +1,7 @@
-/// Turns texts into unit vectors with all-MiniLM-L6-v2. The only door to this module besides the cache.
+/// Turns texts into unit vectors with all-MiniLM-L6-v2. This and the cache are the module's entry points.
 ///
-/// Owns: model, vocabulary and scratch memory. Must never: start a thread (a call computes on the thread of its caller,
-/// so it is the caller who limits threads), or give vectors of different models the same tag.
+/// A call computes on its caller's thread and starts no other, so the caller controls parallelism. Different models
+/// must have different tags, because their vectors cannot be compared.
 
 public final class TextEmbedder: Sendable {
     /// Floats per vector.
@@ -81,7 +81,7 @@ public final class TextEmbedder: Sendable {
         return vectors
     }
 
-    /// For the tests.
+    /// Exposes the token ids to tests.
     func ids(of text: String) -> [Int32] { pieces.ids(of: text) }
 
     private static func vector(at start: UnsafePointer<Float>) -> [Float] {

@@ -1,7 +1,7 @@
 /// The vocabulary as two tries over characters, one for pieces that begin a word and one for those that go on with it, so
 /// that the longest matching piece is found in one walk.
 ///
-/// Owns: the nodes. Must never: compare characters by anything but their value (Swift's strings fold equivalents).
+/// Characters are compared by scalar value, because Swift's strings would treat equivalent characters as equal.
 
 struct TokenTrie: Sendable {
     enum Root: Int32 {
@@ -23,7 +23,7 @@ struct TokenTrie: Sendable {
         shift = 64 - 18
     }
 
-    /// Of two equal pieces the later one stays.
+    /// Adds a piece. If it is already there, the new token replaces the old one.
     mutating func insert(_ piece: some Sequence<Unicode.Scalar>, under root: Root, token: Int32) {
         var node = root.rawValue
         for scalar in piece {

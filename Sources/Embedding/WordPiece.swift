@@ -1,7 +1,7 @@
 /// BERT's uncased tokeniser: text in, token ids out, [CLS] first and [SEP] last.
 ///
-/// Owns: the vocabulary. Must never: turn what a text says ("[SEP]") into a special token; read more of a text than
-/// `WordPiece.byteCountMax`.
+/// A literal "[SEP]" in a text stays text and never becomes the special token. At most `WordPiece.byteCountMax` bytes
+/// are read, which bounds the cost.
 
 final class WordPiece: Sendable {
     /// What the model takes, special tokens included; the rest of the text is cut off.

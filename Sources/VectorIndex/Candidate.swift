@@ -1,8 +1,7 @@
 /// A scored slot in one word, and the two containers that a walk needs.
 ///
-/// The order of the words is the order of merit: higher score first, then the lower slot. So equal scores are ordered
-/// the same on every machine.
-/// Owns: the packing. Must never: be given a slot of 2^31 or more.
+/// Comparing the packed words orders candidates by higher score and then by lower slot, so ties break the same way on
+/// every machine. The packing requires slots below 2^31.
 
 struct Candidate {
     /// Sortable score in the upper half; below it the slot, inverted, and in the last bit whether it was expanded.

@@ -1,9 +1,8 @@
 /// Puts slots into the graph, one after another (Malkov and Yashunin, 2016): finds the nearest nodes of each layer,
 /// links the new node to a varied few of them, and them to it.
 ///
-/// All of it is decided by integer sums and by the order of slots, so the same vectors in the same order make the same
-/// graph everywhere.
-/// Owns: the rule by which links are chosen. Must never: run on two threads for one index; links have one writer.
+/// Integer sums and the order of slots decide everything, so the same vectors in the same order make the same graph
+/// everywhere. Links have a single writer: only one thread may build for an index at a time.
 import CVectorKernels
 
 struct GraphBuilder {

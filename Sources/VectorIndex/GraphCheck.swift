@@ -1,7 +1,7 @@
 /// Whether a loaded graph can be walked: every link leads to a linked slot of that layer.
 ///
-/// Checksums tell damage; this tells a file that was made to mislead, or by a program with a bug.
-/// Owns: the rules. Must never: read outside the sections that the header counts.
+/// Checksums detect damage; this check detects a file that was crafted or written by a buggy program. It reads only
+/// within the sections that the header declares.
 
 struct GraphCheck {
     let header: VectorIndexFile.Header

@@ -1,7 +1,7 @@
 /// Walks through the graph: from somewhere to the nodes nearest to a query.
 ///
-/// Owns: nothing; it borrows storage and scratch for one walk. Must never: touch a slot at or beyond `limit`, the
-/// number of linked slots that was acquired before the walk began: what lies below was complete by then.
+/// A walk borrows its storage and scratch memory. It must not touch a slot at or beyond `limit`, the number of linked
+/// slots acquired before it began, because only the slots below are known to be complete.
 import CVectorKernels
 
 struct GraphWalk {

@@ -1,8 +1,7 @@
 /// State that one thread at a time may touch.
 ///
-/// A mutex of the C library and not `Synchronization.Mutex`: that one is a futex inside the standard library, which the
-/// thread sanitizer cannot see, and would be reported at every use.
-/// Owns: the state. Must never: let it out of `withLock`.
+/// This uses the C library's mutex, because the thread sanitizer cannot see the futex in `Synchronization.Mutex` and
+/// would report every use. The state must not escape from `withLock`.
 #if canImport(Glibc)
 import Glibc
 #elseif canImport(Musl)

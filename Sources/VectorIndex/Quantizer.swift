@@ -1,11 +1,11 @@
-/// From single precision to one byte per component.
+/// Quantises single-precision vectors to one byte per component.
 ///
 /// Stored vectors share one scale, which depends on the dimension alone: five times the root mean square of a unit
 /// vector's components is the largest value that a byte holds. Measured on MiniLM vectors it ranks like a scale per
 /// vector once the best few are ranked again in single precision, and needs no second read next to the code.
-/// Multiplication and rounding are those of IEEE 754: the codes, and so the graph, are the same on every machine.
-/// A query takes the scale that suits it: its sums are compared with one another only.
-/// Owns: the rule. Must never: change without a new `ruleVersion`, which files carry.
+/// Multiplication and rounding are those of IEEE 754: the codes, and so the graph, are the same on every machine. A
+/// query takes the scale that suits it: its sums are compared with one another only. Index files store these codes, so
+/// any change to the rule needs a new `ruleVersion`.
 import CVectorKernels
 
 struct Quantizer: Sendable {

@@ -1,8 +1,8 @@
 /// A range of addresses that memory grows into without ever moving.
 ///
 /// All addresses are reserved at the start, which costs none of the machine's memory; pages become usable a chunk at a
-/// time. So a pointer into the range stays good while other threads grow it.
-/// Owns: the mapping, given back at deinit. Must never: be read beyond `usableBytes`.
+/// time. So a pointer into the range stays good while other threads grow it. Only the first `usableBytes` may be
+/// accessed. The mapping is released at deinit.
 #if canImport(Glibc)
 import Glibc
 #elseif canImport(Musl)

@@ -1,6 +1,6 @@
 /// What one search or one insertion works with, kept for the next.
 ///
-/// Owns: its buffers. Must never: be used by two threads at once.
+/// The buffers are not locked, so only one thread may use them at a time.
 final class SearchScratch {
     static let blockSlots = 256
 

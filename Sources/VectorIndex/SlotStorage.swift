@@ -1,6 +1,6 @@
 /// The memory of an index: what each slot holds, in ranges that grow in place.
 ///
-/// Owns: the layout and the growth. Must never: move or free a slot's bytes while the index lives.
+/// Searches read without a lock, so a slot's bytes are never moved or freed while the index lives.
 ///
 /// Who writes what, which is why no reader needs a lock:
 /// - `append` (under the registry's lock) writes the code, vector, key, level, tombstone and emptied links of a slot
@@ -32,7 +32,7 @@ final class SlotStorage: @unchecked Sendable {
     let keys: UnsafeMutablePointer<Int64>
     let levels: UnsafeMutablePointer<UInt8>
     let tombstones: UnsafeMutablePointer<UInt8>
-    /// Of a slot with upper layers: where its lists begin, counted in lists; layer 1 comes first.
+    /// Where each slot's upper-layer lists begin, if it has any. The unit is lists, and layer 1 comes first.
     let upperStarts: UnsafeMutablePointer<UInt32>
     let upperLinks: UnsafeMutablePointer<UInt32>
 
@@ -62,7 +62,7 @@ final class SlotStorage: @unchecked Sendable {
         upperLinks = upperLinkMemory.base.assumingMemoryBound(to: UInt32.self)
     }
 
-    /// Makes slots below `count` usable. Under the registry's lock.
+    /// Makes slots below `count` usable. The caller holds the registry's lock.
     func grow(slots count: Int) throws(VectorIndexError) {
         guard count <= parameters.slotsMax else { throw .full(slots: parameters.slotsMax) }
         try codeMemory.grow(to: count * dimension)
@@ -74,12 +74,12 @@ final class SlotStorage: @unchecked Sendable {
         try upperStartMemory.grow(to: count * 4)
     }
 
-    /// Under the linker's lock.
+    /// Makes `count` upper-layer lists usable. The caller holds the linker's lock.
     func grow(upperLists count: Int) throws(VectorIndexError) {
         try upperLinkMemory.grow(to: count * parameters.links * 4)
     }
 
-    /// Puts the vectors of a file in place. Before any slot is used.
+    /// Maps the vectors of a file into place. This must happen before any slot is used.
     func mapVectors(_ descriptor: Int32, atBytes offset: Int, count: Int) throws(VectorIndexError) {
         try vectorMemory.map(descriptor, atBytes: offset, count: count)
     }

@@ -1,6 +1,6 @@
 /// A number that says whether two graphs are the same.
 ///
-/// Owns: the hash. Must never: depend on anything but links and codes.
+/// The hash depends only on links and codes, so it can be compared between machines.
 import Synchronization
 
 extension VectorIndex {

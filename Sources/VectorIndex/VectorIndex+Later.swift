@@ -1,6 +1,6 @@
 /// What was appended after a search began.
 ///
-/// Owns: the last look before a search returns. Must never: let a key be missed because its vector was replaced meanwhile:
+/// A search looks at these slots just before it returns. Otherwise it could miss a key whose vector was replaced:
 ///
 /// 1. A search begins; it will look at the slots below `first`.
 /// 2. The vector of a key is replaced: slot `first` is published, then the old slot is marked removed.

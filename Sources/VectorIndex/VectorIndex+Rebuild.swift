@@ -1,6 +1,6 @@
 /// Getting rid of removed vectors: a compact copy is made while this index goes on serving.
 ///
-/// Owns: the copy until it is handed over. Must never: make this index wait, or lose what changed meanwhile.
+/// Copying does not block this index. What changes in the meantime is carried over before the copy takes its place.
 import CVectorKernels
 import Synchronization
 
@@ -10,7 +10,7 @@ public struct VectorIndexRebuild: Sendable {
     let source: VectorIndex
     /// Slots of the source that the copy knows about.
     var copied: Int
-    /// By slot of the copy: the slot of the source that it was taken from.
+    /// Maps each slot of the copy to the slot of the source that it was taken from.
     var sources: [UInt32] = []
 
     public struct Finished: Sendable {

@@ -1,6 +1,6 @@
 /// Scanning: scoring every slot of a range or of a bitmap.
 ///
-/// Owns: the loops. Must never: take a removed slot.
+/// Removed slots are skipped.
 import CVectorKernels
 
 extension VectorIndex {

@@ -1,6 +1,7 @@
 /// Searching: which way is taken, and the exact ranking at its end.
 ///
-/// Owns: the choice between walk and scan. Must never: return a removed slot, or one that the caller did not allow.
+/// A search walks the graph or scans, whichever is estimated to be cheaper. Neither returns a slot that was removed or
+/// that the caller's filter excludes.
 import CVectorKernels
 import Synchronization
 

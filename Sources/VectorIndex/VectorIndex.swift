@@ -2,9 +2,7 @@
 ///
 /// Derived data: an index can always be made again from the rows that the vectors came from. A vector is found from the
 /// moment `append` returns: until the owner's background thread has linked it into the graph (`linkNext`), every search
-/// scans it.
-/// Owns: the slots, the graph, the table from keys to slots. Must never: return a removed vector, or let a search wait
-/// for an insertion.
+/// scans it. A search never waits for an insertion and never returns a removed vector.
 ///
 /// Threads. Three kinds, at once:
 /// - `append` and `remove` exclude one another by the registry's mutex, held for a few microseconds.
@@ -35,7 +33,7 @@ public final class VectorIndex: Sendable {
     let linker: Guarded<Linker>
     /// Slots that were ever appended.
     let count = Atomic<Int>(0)
-    /// Of these, the first ones, that are in the graph.
+    /// The number of slots in the graph. They are always the first ones.
     let linkedCount = Atomic<Int>(0)
     let removedCount = Atomic<Int>(0)
     /// Lists of upper layers, written under the linker's lock.

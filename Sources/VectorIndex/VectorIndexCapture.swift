@@ -1,8 +1,8 @@
 /// An index as it was at one moment, and its way to a file.
 ///
 /// What can change after the capture is copied in it (one byte a slot); the rest stands still: slots never change, and
-/// links do not change while a capture exists, since it holds up `linkNext`.
-/// Owns: that pause. Must never: let a file appear under its name before all of it is on the disk.
+/// links do not change while a capture exists, since it holds up `linkNext`. The file gets its final name only once all
+/// of it is on disk.
 import CChecksum
 import CVectorKernels
 import Synchronization

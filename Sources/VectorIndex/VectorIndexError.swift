@@ -1,6 +1,6 @@
 /// Why the index refused something.
 ///
-/// Owns: the kinds of refusal that a caller can tell apart. Must never: stand for a bug of the index itself.
+/// These errors are for callers to handle. None of them stands for a bug in the index itself.
 
 public enum VectorIndexError: Error, Equatable, CustomStringConvertible {
     /// A parameter out of its bounds.

@@ -1,6 +1,6 @@
-/// The header's bytes.
+/// Encodes and decodes the header of an index file.
 ///
-/// Owns: their order. Must never: trust a number before the checksum over all of them held and its bounds were checked.
+/// No field is trusted until the checksum and the field's bounds have been checked.
 import CChecksum
 
 extension VectorIndexFile.Header {

@@ -4,7 +4,6 @@
 /// The graph is copied into memory of large pages; the vectors, which only the last step of a search reads, stay mapped
 /// from the file. Whoever truncates a file in use stops the process that uses it: a file is replaced by renaming, as
 /// `save` does, never rewritten.
-/// Owns: the checks. Must never: hand out an index that a damaged file could make crash.
 import CChecksum
 import Synchronization
 

@@ -2,8 +2,8 @@
 ///
 /// A header in the first `alignment` bytes, then one section after another, each beginning at a multiple of `alignment`
 /// and padded with zeros. Numbers are little-endian. The header ends in its own CRC32C and holds one of every section.
-/// Owns: the form and its version. Must never: change without a new version; another version is refused, and the owner
-/// rebuilds from its rows.
+/// Any change to the format needs a new version. A file of another version is refused, and the index is rebuilt from
+/// the rows.
 #if canImport(Glibc)
 import Glibc
 #elseif canImport(Musl)
@@ -15,11 +15,11 @@ import Darwin
 public enum VectorIndexFile {
     static let magic: UInt64 = 0x3158_4956_454D_454E  // "NEMEVIX1" as little-endian bytes
     static let version: UInt32 = 1
-    /// At least the page size of any machine that maps the file.
+    /// Sections are mapped, so this must be at least the page size of any machine that opens the file.
     static let alignment = 65_536
     static let headerBytes = 512
 
-    /// In the order of the file.
+    /// The sections, in the order in which the file holds them.
     enum Section: Int, CaseIterable {
         case keys
         case levels

@@ -1,6 +1,6 @@
 /// What an index is made with, and what it says about itself.
 ///
-/// Owns: the bounds of every parameter. Must never: let a value through that arithmetic elsewhere could overflow on.
+/// Every parameter is bounded here, so that arithmetic elsewhere cannot overflow.
 
 public struct VectorIndexParameters: Sendable, Equatable {
     public static let dimensionMax = 4_096
@@ -75,6 +75,6 @@ public struct MemoryReport: Sendable, Equatable {
 
     public var total: Int { codes + links + upperLinks + vectors + keys }
     public var perVector: Double { slots == 0 ? 0 : Double(total) / Double(slots) }
-    /// Without the single-precision vectors.
+    /// The bytes per vector without the single-precision floats, which a walk does not read.
     public var walkedPerVector: Double { slots == 0 ? 0 : Double(total - vectors) / Double(slots) }
 }

@@ -1,6 +1,6 @@
 /// The C kernels of this CPU, chosen once.
 ///
-/// Owns: the choice. Must never: be asked for a kernel that the CPU cannot run.
+/// Callers must not ask for a kernel that the CPU cannot run.
 import CVectorKernels
 
 struct VectorKernels: Sendable {
