@@ -2,8 +2,8 @@
 /// those written while no embedder was at hand. The leader computes and proposes; every replica stores what it
 /// proposed.
 ///
-/// Owns: the pace. Must never: put a vector to a text it was not computed from; the command says which text it is of,
-/// and apply compares.
+/// A memory's text may change while its vector is computed. The command therefore names the text that the vector was
+/// made from, and apply ignores the vector if the row holds another.
 import Logging
 import NIOPosix
 import Raft
@@ -23,7 +23,7 @@ struct EmbeddingBacklog: Sendable {
     let clock: any Clock
     let logger: Logger
 
-    /// Until the task is cancelled.
+    /// Works off the backlog until the task is cancelled.
     func run() async {
         let thread = NIOThreadPool(numberOfThreads: 1)
         thread.start()

@@ -1,7 +1,7 @@
 /// Turns texts into vectors for whoever waits: the recalls and single writes of clients.
 ///
-/// Owns: the threads on which it happens, and how long writes may wait for them. Must never: hold up a write for long: one
-/// that would have to wait goes without its vector, and the backlog brings it later.
+/// The service has its own threads. A write that would wait too long for them goes without its vector, so that the
+/// model does not limit throughput; the backlog adds the vector later.
 import Embedding
 import NIOPosix
 import StateMachine
@@ -51,12 +51,12 @@ public final class EmbeddingService: Sendable {
 
     public func stop() async throws { try await pool.shutdownGracefully() }
 
-    /// For tests: until so many wait.
+    /// Lets a test wait until this many writes and queries are queued.
     func untilWaiting(writes: Int, queries: Int) async {
         while waiting.withLock({ $0.writes < writes || $0.queries < queries }) { await Task.yield() }
     }
 
-    /// Of a question. nil: too many wait, or the service stops.
+    /// Returns the vector of a query, or nil if too many queries wait or the service is stopping.
     func query(_ text: String) async -> [Float]? {
         let mayWait = waiting.withLock { waiting in
             guard waiting.queries < options.waitingQueriesMax else { return false }
@@ -68,7 +68,7 @@ public final class EmbeddingService: Sendable {
         return await inPool { self.compute(text) }
     }
 
-    /// Of the texts of one write. nil: it would wait too long, or the service stops.
+    /// Returns the vectors for the texts of one write, or nil if it would wait too long or the service is stopping.
     func attachment(_ texts: [String]) async -> TextVectors? {
         let pace = millisecondsPerText.withLock { $0 }
         let deadline = ContinuousClock.now + .milliseconds(options.writeWaitMillisecondsMax)
@@ -87,8 +87,8 @@ public final class EmbeddingService: Sendable {
         return TextVectors(model: model.tag, entries: zip(texts, vectors).map { Self.entry($0, $1) })
     }
 
-    /// Of memories that have none yet, by text, for a question that waits for them. Those that were not begun in time are
-    /// left out.
+    /// Embeds the texts of memories that have no vector yet, so that a query can find them by meaning. Texts that were
+    /// not begun by the deadline are missing from the result.
     func late(_ texts: [String], until deadline: ContinuousClock.Instant) async -> [String: [Float]] {
         waiting.withLock { $0.late += texts.count }
         defer { waiting.withLock { $0.late -= texts.count } }
@@ -106,7 +106,7 @@ public final class EmbeddingService: Sendable {
         TextVectors.Entry(text: TextDigest(text), vector: VectorBytes.bytes(vector))
     }
 
-    /// On the caller's thread; for work that nobody waits for.
+    /// Computes on the caller's thread, so that background work stays out of the clients' queue.
     func compute(_ text: String) -> [Float] {
         cache.vector(of: text) { text in
             let began = ContinuousClock.now

@@ -1,6 +1,6 @@
-/// The model on disk as an embedder, or the words why there is none.
+/// Finds and loads the embedding model, or explains why there is none.
 ///
-/// Owns: where it is looked for. Must never: start a node without the model that was asked for by name.
+/// If the operator named a model and it cannot be loaded, the node must not start without it.
 import Embedding
 import Foundation
 import Logging
@@ -14,7 +14,7 @@ extension TextEmbedder: TextEmbedding {
 public enum ModelChoice: Hashable, Sendable {
     /// The one in the usual place, if it is there and `$MNEME_EMBEDDINGS` is not `off`.
     case usual
-    /// In this directory; without it the node does not start.
+    /// The model is in this directory. If it is missing, the node does not start.
     case directory(String)
     /// Words alone.
     case none

@@ -1,6 +1,6 @@
 /// What the routes under `/cluster/v1` see of membership and leadership.
 ///
-/// Owns: the protocol and its refusals. `MembershipService` is the real one. Must never: know HTTP.
+/// `MembershipService` implements this protocol. Its refusals are plain values, which the routes turn into HTTP.
 
 /// Why a change did not happen, or is not known to have happened; always in words for the operator.
 public enum ClusterRefusal: Error, Hashable, Sendable {
@@ -23,7 +23,7 @@ public struct MembershipOutcome: Hashable, Sendable {
     public var pending: String
     /// Log index of the first step; nil when nothing had to be written.
     public var index: UInt64?
-    /// In the order in which they were asked for.
+    /// The ids of the new members, in the order of the request.
     public var addedIDs: [UInt64]
     public var view: MembershipView
     public init(isFinished: Bool, pending: String, index: UInt64?, addedIDs: [UInt64], view: MembershipView) {
@@ -47,7 +47,7 @@ public struct TransferOutcome: Hashable, Sendable {
 }
 
 public protocol ClusterService: Sendable {
-    /// As this node knows it; needs no leader.
+    /// Returns the membership as this node knows it, which needs no leader.
     func membership() async -> MembershipView
     /// Makes the change and waits until the cluster has finished it, at most `waitMilliseconds`.
     func change(_ plan: MembershipPlan, waitMilliseconds: Int) async throws(ClusterRefusal) -> MembershipOutcome

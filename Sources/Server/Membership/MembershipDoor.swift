@@ -1,6 +1,6 @@
 /// The few things that changing membership needs of a node, so that the steps can be tested without one.
 ///
-/// Owns: the protocol, and the door to a real node. Must never: decide anything.
+/// The adapter for a real node only forwards calls; a decision made in it would escape those tests.
 import Raft
 
 protocol MembershipDoor: Sendable {

@@ -1,7 +1,7 @@
 /// A change of membership as somebody asks for it, before the cluster's state is looked at.
 ///
-/// Owns: turning the wish into a `MembershipChange` of one configuration, or saying in words why that cannot be. Must
-/// never: wait or send; `MembershipService` does.
+/// The plan turns the request into a `MembershipChange` for a given configuration, or explains why that is impossible.
+/// All waiting and sending is left to `MembershipService`.
 import Raft
 
 public struct MembershipPlan: Hashable, Sendable {

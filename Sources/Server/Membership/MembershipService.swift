@@ -1,8 +1,7 @@
 /// Changes of membership and of leadership, asked of one node and carried out by the cluster.
 ///
-/// Owns: the steps (see everything committed, check, propose, watch until it is finished), the retries of what was
-/// refused before anything was written, and the words for every refusal. Must never: propose again what may have been
-/// appended, or call a change finished that is not committed.
+/// A change has four steps: catch up with what is committed, check the request, propose it, and wait until it is
+/// committed. A proposal is retried only if it was refused before any append; otherwise it could take effect twice.
 import Raft
 
 struct MembershipService: ClusterService {

@@ -1,6 +1,6 @@
 /// Who belongs to the cluster, as one node knows it; what `GET /cluster/v1/members` prints.
 ///
-/// Owns: the plain values and the translation from a configuration. Must never: ask another node.
+/// The view is built without asking another node, so it is available when there is no leader.
 import Raft
 
 public enum MemberRole: String, Sendable, CaseIterable {
@@ -22,7 +22,7 @@ public struct MembershipView: Hashable, Sendable {
         public var priority: UInt8
         /// Names its data directory; 0: no leader has heard of it yet.
         public var incarnation: UInt64
-        /// With role joining: the voter that leaves when this one votes.
+        /// The voter that leaves when this joining member becomes a voter.
         public var replaces: UInt64?
         /// Leader only: last index known to be durable there, how far that is behind, and when it last answered.
         public var matchIndex: UInt64?

@@ -1,6 +1,6 @@
 /// How many rows a second the state machine applies, without consensus, network and log.
 ///
-/// Owns: the commands and the clock around them. Must never: measure a batch size that a node does not use.
+/// The figures are meaningful only for batch sizes that a real node uses.
 import Foundation
 import StateMachine
 

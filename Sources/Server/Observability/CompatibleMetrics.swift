@@ -1,7 +1,7 @@
 /// The `ai_memory_` families that dashboards of v0.6.3 read.
 ///
-/// Owns: names and help texts. Labelled families appear only once they have a sample, so those that nothing here moves
-/// are absent, as they are there. Must never: invent a value for something that is not measured.
+/// As in v0.6.3, a labelled family appears only once it has a sample. What Mneme does not measure is left out rather
+/// than given an invented value.
 
 enum CompatibleMetrics {
     /// - Parameter memories: rows now; nil leaves the gauge out.

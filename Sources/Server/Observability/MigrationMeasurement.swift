@@ -1,6 +1,6 @@
 /// How long a store that an earlier release filled takes to become one of this build, and for how long at a time.
 ///
-/// Owns: the store and the clock around its steps. Must never: rest between steps, as a node does: the work counts.
+/// A node rests between migration steps. This measurement does not, so that it reports only the work.
 import Foundation
 import StateMachine
 
@@ -15,7 +15,7 @@ public struct MigrationMeasurement: Sendable {
         public var total: Duration
     }
     private static let batch = 256
-    /// As `RowMigrator` asks for them.
+    /// This matches the step size of `RowMigrator`.
     private static let rowsPerStep = 256
 
     private let directory: String

@@ -1,8 +1,7 @@
 /// How long a recall takes in stores of a given size, and how long such a store takes to open: without HTTP and consensus,
 /// and without the embedding of the question, which are measured elsewhere and do not grow with the store.
 ///
-/// Owns: the filling, the questions and the clock around them. Must never: count a question that found nothing as
-/// answered.
+/// A query that finds nothing does not count as answered, however fast it was.
 import Foundation
 import StateMachine
 
@@ -19,13 +18,13 @@ public struct RecallMeasurement: Sendable {
 
     public struct Filling: Sendable {
         public var applySeconds: Double
-        /// Until the last vector was linked into the graph, from the first apply.
+        /// The time from the first apply until the last vector was linked into the graph.
         public var linkedSeconds: Double
     }
 
     public struct Opening: Sendable {
         public var openSeconds: Double
-        /// Of the first recall after it.
+        /// The duration of the first recall after the store was opened.
         public var firstRecallMilliseconds: Double
         public var vectors: Int
         public var unlinked: Int

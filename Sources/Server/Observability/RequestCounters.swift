@@ -1,6 +1,6 @@
 /// How often each route was asked, how it answered, and how long that took.
 ///
-/// Owns: the counters. Must never: grow with traffic; there is one row per route, whatever clients send.
+/// There is one row per route, whatever clients send, so memory does not grow with traffic.
 import Synchronization
 
 final class RequestCounters: Sendable {

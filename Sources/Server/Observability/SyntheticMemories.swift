@@ -1,8 +1,7 @@
 /// Memories and questions for measurements, as many as wanted: texts whose words are as unequal as those of a language, and
 /// vectors in clusters.
 ///
-/// Owns: the rule that makes the same memory of the same number. Must never: be taken for data on which recall could be
-/// judged; it is for time alone.
+/// The same number always gives the same memory. The data is for timing only and says nothing about recall quality.
 import RaftCore
 import StateMachine
 
