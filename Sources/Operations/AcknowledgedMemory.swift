@@ -1,6 +1,6 @@
 /// A write that a node said is done: from then on it may never be missing.
 ///
-/// Owns: what is needed to check that later, and to send the same request again.
+/// The record holds what is needed to check that later, and to send the same request again.
 import Client
 
 public struct AcknowledgedMemory: Hashable, Sendable {

@@ -1,6 +1,6 @@
 /// A child process in its own process group, and the moment it ends.
 ///
-/// Owns: spawning, signalling and reaping. Must never: signal a pid that was already reaped; it may belong to a stranger.
+/// A pid is never signalled after it was reaped, because it may by then belong to another process.
 import Foundation
 import Synchronization
 

@@ -1,6 +1,6 @@
 /// Asks a running cluster to take in a new node: the one call that `mneme serve --join` makes before it is a node.
 ///
-/// Owns: that call. Must never: write anything here; what the cluster answered is for the caller to keep.
+/// Nothing is written to disk here; the caller saves the cluster's answer.
 import Client
 
 public struct ClusterJoin: Sendable {

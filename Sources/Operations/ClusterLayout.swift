@@ -1,6 +1,6 @@
 /// Where the nodes of a local cluster live: ids, ports, directories, and the command line of each.
 ///
-/// Owns: these decisions, taken before anything is started. Must never: start anything.
+/// All of this is decided before any process starts.
 import Client
 import Foundation
 

@@ -1,6 +1,6 @@
 /// `cluster status`: what the nodes say, side by side.
 ///
-/// Owns: the table and the JSON. Must never: hide a node that did not answer.
+/// A node that did not answer is listed too, so that an outage is visible.
 import Client
 import JSON
 

@@ -1,6 +1,6 @@
 /// `cluster up`: a whole cluster in the foreground, until Ctrl-C.
 ///
-/// Owns: its story from start to end. Must never: end while a node still runs.
+/// The command returns only after all its nodes have exited.
 import Client
 
 public struct ClusterUp: Sendable {

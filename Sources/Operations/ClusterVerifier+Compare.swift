@@ -1,6 +1,6 @@
 /// The comparisons themselves, without any I/O.
 ///
-/// Owns: what counts as lost, changed or doubled.
+/// They define when a write counts as lost, changed or duplicated.
 import Client
 
 extension ClusterVerifier {

@@ -1,7 +1,7 @@
 /// Checks every node against what was acknowledged, through its public API only.
 ///
-/// Owns: the check behind the demo and the drills: nothing lost, nothing changed, nothing applied twice, all states equal.
-/// Must never: write, or trust one node about another; each is asked itself, with stale reads.
+/// The demo and the drills use it to show that nothing was lost, changed or applied twice, and that all states are
+/// equal. It never writes, and uses stale reads so that each node answers from its own state.
 import Client
 import JSON
 

@@ -1,7 +1,6 @@
-/// Asks the nodes how they are, until they are as hoped or time is up.
+/// Polls the nodes until their status meets a condition or a deadline passes.
 ///
-/// Owns: the polling. One status request per node every `pollInterval`; there is no event to wait for across processes.
-/// Must never: wait without a deadline.
+/// There is no event to wait for across processes, so each node is asked every `pollInterval`.
 import Client
 
 public struct ClusterWatcher: Sendable {

@@ -1,6 +1,6 @@
 /// Runs another program to its end and takes what it printed.
 ///
-/// Owns: the pipe and the bound on what is read. Must never: run a shell.
+/// The amount of output read is bounded. No shell is involved, so arguments need no quoting.
 import Foundation
 
 public enum CommandCapture {

@@ -1,7 +1,6 @@
 /// Lines for the person at the terminal.
 ///
-/// Owns: the clock in front of a line and whether a line may be overwritten. Must never: write escape codes anywhere but
-/// to a terminal.
+/// Lines can carry a time and can be overwritten. Escape codes go only to a terminal, so redirected output stays plain.
 import Client
 import Foundation
 import Synchronization
@@ -53,7 +52,7 @@ public final class Console: Sendable {
         }
     }
 
-    /// With two decimals.
+    /// Formats a duration as seconds with two decimals.
     public static func seconds(_ duration: Duration) -> String {
         fixed(Double(duration.milliseconds) / 1000, decimals: 2)
     }

@@ -1,6 +1,4 @@
-/// The acts of the demo.
-///
-/// Owns: what happens and what is said about it.
+/// The steps of the demo, and what it prints about each.
 import Client
 import Synchronization
 

@@ -1,6 +1,6 @@
 /// `make demo`: three real nodes, real text, a leader killed in the middle of the writing, and the proof afterwards.
 ///
-/// Owns: the order of events and the cleaning up. Must never: print success without the verification having passed.
+/// The demo reports success only if the verification passed, and cleans up after itself.
 import Client
 
 public struct Demo: Sendable {

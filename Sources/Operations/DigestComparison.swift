@@ -1,7 +1,7 @@
 /// Compares what all nodes hold: their rolling digests at one index, also under load; and, when those differ or when asked,
 /// the content of their tables, down to the first row that is not the same.
 ///
-/// Owns: the comparison behind `mneme cluster verify`. Must never: write, or call nodes equal that it could not compare.
+/// This implements `mneme cluster verify`. It only reads, and nodes that it could not compare do not count as equal.
 import Client
 import JSON
 

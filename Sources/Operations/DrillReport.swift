@@ -1,6 +1,4 @@
 /// What the repetitions of a drill showed: a line each, and the percentiles.
-///
-/// Owns: the table, the JSON and the verdict.
 import Client
 import JSON
 
@@ -22,7 +20,7 @@ public struct DrillReport: Hashable, Sendable {
     }
 
     public var repetitions: [Repetition]
-    /// Of the last check, over everything that was ever acknowledged.
+    /// The violations found by the last check, which covers every write that was ever acknowledged.
     public var finalViolations: [String]
     public var acknowledged: Int
 

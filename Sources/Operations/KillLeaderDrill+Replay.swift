@@ -1,7 +1,7 @@
 /// The second half of "exactly once": the same key again gives the same answer, also from another node, after a leader
 /// change and a restart.
 ///
-/// Owns: choosing writes and sending them again. Must never: change a byte of the request.
+/// A request is replayed byte for byte, because a node refuses a different request under the same key.
 import Client
 
 extension KillLeaderDrill {

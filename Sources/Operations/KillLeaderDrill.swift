@@ -1,7 +1,7 @@
 /// The leader is killed with -9 under load, comes back, and everything acknowledged must be there, once.
 ///
-/// Owns: one cluster of three for all repetitions, so that logs grow, leaders move and recovery meets real history. Must
-/// never: leave a process or a directory behind, or pass with a violation.
+/// All repetitions use the same cluster of three, so that logs grow, leaders move and recovery meets real history. Any
+/// violation fails the drill. It always removes its processes and directories.
 import Client
 import Synchronization
 

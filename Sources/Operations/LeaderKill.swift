@@ -1,6 +1,6 @@
 /// One kill of the leader and its return, as the demo tells it and the drill repeats it.
 ///
-/// Owns: finding the leader, the signal, the restart and the wait for its recovery.
+/// This finds the leader, kills it, restarts it and waits until it has recovered.
 import Client
 
 struct LeaderKill: Sendable {

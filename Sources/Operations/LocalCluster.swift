@@ -1,6 +1,6 @@
 /// Real nodes of this executable on loopback, as children of this process.
 ///
-/// Owns: their processes. Must never: leave one behind, or restart one by itself.
+/// No child may be left running at the end. A node that exits is restarted only on request, so crashes stay visible.
 import Client
 import Synchronization
 
@@ -8,7 +8,7 @@ public final class LocalCluster: Sendable {
     public let layout: ClusterLayout
     private let executable: String
     private let environment: [String: String]
-    /// By place in the layout; nil before the first start.
+    /// The processes in the order of the layout. An entry is nil until that node is first started.
     private let children: Mutex<[ChildProcess?]>
 
     /// - Parameter embeds: whether the nodes may use an embedding model, if there is one; drills of the consensus are

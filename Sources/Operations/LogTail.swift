@@ -1,6 +1,6 @@
 /// The last lines a node wrote before it ended.
 ///
-/// Owns: reading them for error messages. Must never: fail; a missing log is simply nothing to show.
+/// They go into error messages, so reading them never fails: a missing log gives no lines.
 import Foundation
 
 enum LogTail {

@@ -1,6 +1,6 @@
 /// Ports on 127.0.0.1 that nobody listens on.
 ///
-/// Owns: asking the kernel. Must never: promise more than "free a moment ago".
+/// The kernel only says that a port was free a moment ago. Another process may still take it first.
 import Foundation
 
 public enum LoopbackPorts {

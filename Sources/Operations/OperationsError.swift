@@ -1,6 +1,4 @@
 /// What went wrong while running processes or checking them, in words for the person at the terminal.
-///
-/// Owns: one error type for the whole room. Must never: carry a stack of causes nobody reads.
 import Client
 
 public struct OperationsError: Error, Hashable, Sendable, CustomStringConvertible {

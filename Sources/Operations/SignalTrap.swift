@@ -1,7 +1,8 @@
 /// Ctrl-C and SIGTERM as events instead of sudden death, so that children and directories can be cleaned up.
 ///
-/// Owns: both signals from the first use to the end of the process; listening anew for each use would miss those of all
-/// later ones. Must never: swallow a second signal of somebody who lost patience, or keep a process alive that runs no body.
+/// The handlers stay installed from the first use until the process ends, because installing them anew would miss
+/// signals in later uses. A second signal ends the process at once, and so does, shortly after, one that nobody
+/// handles.
 import Foundation
 import Synchronization
 

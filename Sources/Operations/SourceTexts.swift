@@ -1,6 +1,6 @@
 /// Real text for the demo: what this machine says about its own packages, or else its documentation.
 ///
-/// Owns: finding, cutting and cleaning texts. Must never: invent any.
+/// The texts are cut and cleaned, but never generated.
 import Foundation
 
 public struct SourceText: Hashable, Sendable {
@@ -12,7 +12,7 @@ public struct SourceTexts: Hashable, Sendable {
     /// What the texts are, as in "package descriptions".
     public var kind: String
     public var texts: [SourceText]
-    /// For questions that have an answer in these texts.
+    /// Questions that these texts can answer.
     public var questions: [String]
 
     private static let outputBytesMax = 16 << 20

@@ -1,15 +1,15 @@
-/// posix_spawn, once, for all that start processes here.
+/// The one wrapper around posix_spawn that starts all child processes.
 ///
-/// Owns: the C structures' lifetime. Must never: leave the child in our process group, with our signal handling, or
-/// with our open files.
+/// A child gets its own process group and default signal handling. It inherits none of our open files: an inherited
+/// socket would keep a connection alive after we closed it.
 import Foundation
 
 struct SpawnRequest {
     /// A path, or a name to be looked up in PATH.
     var executable: String
-    /// Without the program's own name.
+    /// The arguments, without the program's own name.
     var arguments: [String]
-    /// On top of what this process has.
+    /// These variables are added to the environment of this process.
     var environment: [String: String] = [:]
 
     /// - Parameter prepare: adds what is to happen to the child's descriptors.

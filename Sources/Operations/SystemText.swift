@@ -1,6 +1,4 @@
 /// Small facts the operating system knows: error texts, this program's path, whether a descriptor is a terminal.
-///
-/// Owns: those calls. Must never: cache an answer that can change.
 import Foundation
 
 public enum SystemText {

@@ -1,6 +1,6 @@
 /// A fresh directory that is gone afterwards.
 ///
-/// Owns: making and removing it. Must never: remove anything it did not make.
+/// Only the directory that was created here is ever removed.
 import Foundation
 
 public struct TemporaryDirectory: Sendable {

@@ -1,6 +1,6 @@
 /// Columns that line up.
 ///
-/// Owns: widths. Must never: wrap or cut a cell.
+/// A column is as wide as its widest cell, so nothing is wrapped or cut.
 
 public struct TextTable: Sendable {
     public enum Alignment: Sendable { case left, right }

@@ -1,6 +1,6 @@
 /// What a check of all nodes against the acknowledged writes found.
 ///
-/// Owns: the kinds of violation and their wording. Must never: call anything sound that has a violation.
+/// A single violation fails the check.
 import Client
 
 public struct VerificationReport: Hashable, Sendable {

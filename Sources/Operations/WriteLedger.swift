@@ -1,6 +1,6 @@
 /// What was written, what was acknowledged, and when, by any number of writers at once.
 ///
-/// Owns: the record that a verification starts from. Must never: count a write as acknowledged before a node said so.
+/// Verification starts from this record, so a write counts as acknowledged only once a node has said so.
 import Client
 import Synchronization
 
@@ -32,7 +32,7 @@ public final class WriteLedger: Sendable {
     /// Writes whose outcome nobody knows.
     public var unacknowledgedTitles: Set<String> { state.withLock { $0.unacknowledgedTitles } }
     public var failures: [String] { state.withLock { $0.failures } }
-    /// From the kill to the first acknowledgement of a write that began after it.
+    /// The time from the kill to the first acknowledgement of a write that began after it.
     public var timeToNextAcknowledgement: Duration? { state.withLock { $0.firstAfterKill } }
 
     /// The longest time from a write's beginning to its acknowledgement since this was last asked.

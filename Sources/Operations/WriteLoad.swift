@@ -1,6 +1,6 @@
 /// Concurrent writers that go round-robin through all nodes and do not let go of a write before it is acknowledged.
 ///
-/// Owns: the writers. Must never: send one memory under two keys; a retry is the same request.
+/// A retry sends the same request under the same idempotency key, so each memory must be stored exactly once.
 import Client
 
 struct WriteLoad: Sendable {

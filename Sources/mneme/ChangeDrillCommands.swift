@@ -1,6 +1,4 @@
 /// `mneme drill membership` and `mneme drill upgrade`: a cluster that is changed under load.
-///
-/// Owns: their flags.
 import ArgumentParser
 import Operations
 

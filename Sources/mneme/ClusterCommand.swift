@@ -1,6 +1,6 @@
 /// `mneme cluster`: its subcommands, and the flags of `up` and `status`.
 ///
-/// Owns: these flags; those of the commands that change the cluster are in `MembershipCommands`.
+/// The subcommands that change the cluster are in `MembershipCommands`.
 import ArgumentParser
 import Client
 import Operations

@@ -1,6 +1,6 @@
 /// `mneme cluster verify`: whether all nodes hold the same.
 ///
-/// Owns: its flags and its words. Must never: say "equal" of what was not compared.
+/// The command fails both when nodes differ and when they could not be compared.
 import ArgumentParser
 import Client
 import JSON

@@ -1,6 +1,4 @@
-/// `mneme demo` and `mneme drill`: the store under a kill -9, told or measured.
-///
-/// Owns: their flags.
+/// `mneme demo` and `mneme drill` kill a leader under load. The demo narrates it, and the drill measures it.
 import ArgumentParser
 import Operations
 

@@ -1,6 +1,4 @@
-/// `mneme drill freshness`: what is written through one node is at once so for a recall through another.
-///
-/// Owns: its flags.
+/// `mneme drill freshness` checks that a recall through one node at once sees a write made through another.
 import ArgumentParser
 import Client
 import Operations

@@ -1,6 +1,4 @@
 /// Options that every command of a client takes, and that may also stand before the command.
-///
-/// Owns: their names, defaults and environment variables.
 import ArgumentParser
 import Client
 import Foundation

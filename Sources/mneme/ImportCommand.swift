@@ -1,6 +1,4 @@
-/// `mneme import`.
-///
-/// Owns: its flags and what it prints.
+/// `mneme import` loads a database or export of v0.6.3 into a cluster and reports what changed.
 import ArgumentParser
 import Client
 import Import

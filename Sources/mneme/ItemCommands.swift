@@ -1,6 +1,4 @@
 /// `mneme get` and `delete`: commands about one memory by its id.
-///
-/// Owns: their flags and output shapes.
 import ArgumentParser
 import Client
 import JSON

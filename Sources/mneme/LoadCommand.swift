@@ -1,6 +1,6 @@
 /// `mneme load`: keeps a number of clients busy on a cluster and prints what they saw as one line of JSON.
 ///
-/// Owns: the flags. Must never: measure; `LoadGenerator` does.
+/// The measuring is done by `LoadGenerator`.
 import ArgumentParser
 import Client
 import Operations

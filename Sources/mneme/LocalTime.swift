@@ -1,7 +1,7 @@
 /// Times on the command line: without an offset they are those of the user's clock.
 ///
-/// Owns: the zone of this machine. What a node gets is always the instant itself. Must never: know the forms; `WrittenTime`
-/// does.
+/// `WrittenTime` parses them, and this code supplies the local time zone. A node may be in another zone, so it is
+/// always sent the resolved instant.
 import ArgumentParser
 import Foundation
 import Intake
@@ -11,7 +11,7 @@ enum LocalTime {
         "Created at or after this time or day; without an offset, by this machine's clock."
     static let untilHelp: ArgumentHelp = "Created at or before this time, or by the end of this day."
 
-    /// For options: a blank says nothing, as from a variable that is not set.
+    /// Reads an option's value. A blank counts as absent, since it often comes from an unset shell variable.
     static func begin(_ text: String) throws -> String { try read(text)?.text ?? "" }
     static func end(_ text: String) throws -> String { try read(text)?.endText ?? "" }
 

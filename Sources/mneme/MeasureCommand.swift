@@ -1,6 +1,6 @@
 /// `mneme measure`: how long each kind of request takes, and how fast the state machine applies.
 ///
-/// Owns: the flags. Must never: measure; `SurfaceMeasurement` and `ApplyMeasurement` do.
+/// The measuring is done by `SurfaceMeasurement` and `ApplyMeasurement`.
 import ArgumentParser
 import Client
 import Operations

@@ -1,6 +1,6 @@
 /// `mneme measure recall`: how long a recall takes in a store of a given size, and how long that store takes to open.
 ///
-/// Owns: the flags and the table. Must never: measure; `RecallMeasurement` does.
+/// The measuring is done by `RecallMeasurement`.
 import ArgumentParser
 import Operations
 import Server

@@ -1,6 +1,6 @@
 /// `mneme cluster members`, `add`, `remove`, `replace`, `promote`, `priority` and `transfer`.
 ///
-/// Owns: their flags. Exit code 1 also when a change is not finished within `--wait`: it goes on by itself.
+/// A change that is not finished within `--wait` gives exit code 1, although the cluster carries on with it.
 import ArgumentParser
 import Client
 import Operations

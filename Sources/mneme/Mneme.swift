@@ -1,7 +1,7 @@
 /// The `mneme` command.
 ///
-/// Owns: the list of subcommands and the exit codes: 0 success, 1 failure, 2 wrong usage. Must never: hold logic; that is
-/// `Server` and `Operations`.
+/// It exits with 0 on success, 1 on failure and 2 on wrong usage. Subcommands only parse flags and print; their logic
+/// belongs in the library targets, where tests can reach it.
 import ArgumentParser
 import Foundation
 import Operations

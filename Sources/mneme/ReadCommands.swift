@@ -1,6 +1,4 @@
-/// `mneme search`, `recall` and `list`.
-///
-/// Owns: their flags and output shapes.
+/// `mneme search`, `recall` and `list` query a cluster and print the memories found.
 import ArgumentParser
 import Client
 import JSON

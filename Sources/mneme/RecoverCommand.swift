@@ -1,6 +1,6 @@
 /// `mneme recover`: a node whose directory is damaged starts anew and gets everything from its peers.
 ///
-/// Owns: its flags, and the order of asking the cluster first and touching the directory second.
+/// The cluster is asked first, so that a refusal leaves the directory untouched.
 import ArgumentParser
 import Client
 import Operations

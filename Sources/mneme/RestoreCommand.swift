@@ -1,6 +1,4 @@
 /// `mneme restore`: a new cluster from one data directory or a copy of it.
-///
-/// Owns: its flags and what it prints.
 import ArgumentParser
 import RaftTCP
 import Server

@@ -1,6 +1,4 @@
-/// `mneme store`.
-///
-/// Owns: its flags and output shapes.
+/// `mneme store` writes one memory and prints the outcome.
 import ArgumentParser
 import Client
 import Foundation

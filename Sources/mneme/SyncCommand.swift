@@ -1,6 +1,4 @@
-/// `mneme sync`.
-///
-/// Owns: its flags and what it prints.
+/// `mneme sync` exchanges memories once between a cluster and a database file of v0.6.3.
 import ArgumentParser
 import Client
 import Import

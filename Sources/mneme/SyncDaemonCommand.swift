@@ -1,6 +1,6 @@
-/// `mneme sync-daemon`.
+/// `mneme sync-daemon` keeps a cluster in step with running nodes of v0.6.3.
 ///
-/// Owns: its flags. They are those of v0.6.3, so `--api-key` is for the peers here.
+/// Its flags are those of v0.6.3, so here `--api-key` is the key for the peers.
 import ArgumentParser
 import Client
 import Foundation

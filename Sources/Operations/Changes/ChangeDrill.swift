@@ -1,7 +1,7 @@
 /// A cluster that is changed under load, step by step: other members, or another build.
 ///
-/// Owns: one cluster of real processes and the load on it. Must never: leave a process or a directory behind, or pass
-/// when a read was wrong or failed, or an acknowledged write is lost or doubled.
+/// The drill runs real processes and always removes them and their directories. It fails if a read was wrong or failed,
+/// or if an acknowledged write was lost or duplicated.
 import Client
 
 struct ChangeDrill: Sendable {

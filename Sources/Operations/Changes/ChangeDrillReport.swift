@@ -1,12 +1,12 @@
 /// What a drill that changes a cluster under load saw, step by step.
 ///
-/// Owns: its table and its JSON. Must never: pass with a violation.
+/// A single violation fails the drill.
 import JSON
 
 public struct ChangeDrillReport: Hashable, Sendable {
     public struct Step: Hashable, Sendable {
         public var name: String
-        /// From the request, or the signal, to the state that was wanted.
+        /// The time from the request or signal until the cluster reached the wanted state.
         public var milliseconds: Int64
         public var leaderID: UInt64
         public var voters: [UInt64]

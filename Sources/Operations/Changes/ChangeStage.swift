@@ -1,6 +1,6 @@
-/// Where the steps of a drill play: the cluster, the load on it, and what each step is measured by.
+/// Runs and times the steps of a drill on a cluster under load.
 ///
-/// Owns: the measuring and the waiting. Must never: call a step done before writes were acknowledged after it.
+/// A step is done only once further writes have been acknowledged, which shows that the cluster still works.
 import Client
 
 struct ChangeStage: Sendable {

@@ -1,7 +1,6 @@
-/// The steps of the membership drill, and what each is waited for.
+/// The steps of the membership drill.
 ///
-/// Owns: their order. Must never: call a step done before the cluster shows the final configuration and a node that was
-/// removed has ended by itself.
+/// A step is done when the cluster shows the final configuration and any removed node has exited by itself.
 import Client
 
 struct MembershipStory: Sendable {

@@ -1,8 +1,8 @@
 /// One register that is counted up without pause and read through every node, to see whether a read is ever too old.
 ///
-/// Owns: what every read must lie between. One writer counts, so a linearizable read that begins after value n was
-/// acknowledged, or after another read has returned n, returns n or more, and never more than was begun by its end
-/// (Herlihy and Wing, 1990). Must never: retry a read that gave a wrong answer.
+/// There is one writer. A linearizable read that begins after value n was acknowledged or read must return at least n,
+/// and at most the last value whose write had begun when the read ended (Herlihy and Wing, 1990). A wrong answer is
+/// never retried, since that would hide it.
 import Client
 import JSON
 import Synchronization

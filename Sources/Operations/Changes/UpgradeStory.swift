@@ -1,7 +1,7 @@
-/// The steps of the upgrade drill, and what each is waited for.
+/// The steps of the upgrade drill.
 ///
-/// Owns: their order: the leader is always the next to go, so that each build leads the other; once a node goes back.
-/// Must never: call a node upgraded before it applied what was committed when it returned.
+/// The leader is always upgraded next, so that each build leads the other, and one node is rolled back once. A node
+/// counts as upgraded when it has applied everything that was committed at its return.
 import Client
 
 struct UpgradeStory: Sendable {

@@ -1,7 +1,7 @@
 /// The rounds of a freshness client: one write through one node, and at once what a recall through another has to say of it.
 ///
-/// Owns: what is drawn how often, and what each acknowledgement means. Must never: take a memory for deleted or changed
-/// before a node said so.
+/// Operations are drawn at random with fixed weights. A memory counts as changed or deleted only once a node has
+/// acknowledged it.
 import Client
 import JSON
 
@@ -9,7 +9,7 @@ extension FreshnessClient {
     private enum Kind: CaseIterable {
         case store, storeAndGoOn, update, delete, forget, archive, restore, promote, move, askAgain
 
-        /// In a hundred rounds.
+        /// How many of a hundred rounds are of this kind.
         var share: Int {
             switch self {
             case .store: 32

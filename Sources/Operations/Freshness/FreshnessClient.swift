@@ -1,7 +1,7 @@
 /// One client of a freshness drill: memories of its own, what they have to be, and the questions about them.
 ///
-/// Owns: its memories; no other client writes to them, so that what a recall has to find is exactly known. Must never: ask
-/// about a memory again whose last write ended unknown.
+/// No other client writes to these memories, so the client knows exactly what a recall must find. If a write's outcome
+/// is unknown, the client stops asking about that memory.
 import Client
 import JSON
 
@@ -19,7 +19,7 @@ struct FreshnessClient: Sendable {
     /// Alive for certain, in an order that only what was drawn decides.
     private(set) var ids: [String] = []
     private(set) var own: [String: FreshnessMemory] = [:]
-    /// Not alive for certain.
+    /// The ids of memories that are known to be gone.
     private(set) var gone: Set<String> = []
     var archived: [FreshnessMemory] = []
     private(set) var round = 0
@@ -56,7 +56,7 @@ struct FreshnessClient: Sendable {
         gone.remove(memory.id)
     }
 
-    /// From now on nothing is known of it.
+    /// Stops tracking a memory, so that nothing more is expected of it.
     mutating func drop(_ id: String) {
         if let place = ids.firstIndex(of: id) { ids.remove(at: place) }
         own[id] = nil

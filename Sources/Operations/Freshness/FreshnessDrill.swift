@@ -1,6 +1,7 @@
 /// Stores, updates and deletes through one node and recalls through another at once, on real processes.
 ///
-/// Owns: the cluster and its directory. Must never: leave a process behind, or pass with a miss or a ghost.
+/// The drill starts its own cluster and always stops it. It fails on any miss (a write that is not found) or ghost
+/// (deleted or replaced content that is found).
 import Client
 import Foundation
 

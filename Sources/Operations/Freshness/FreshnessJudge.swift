@@ -1,7 +1,7 @@
-/// Says of one answer to a recall what must not be in it, and what has to be.
+/// Checks one recall's answer for rows that are missing and rows that must not be there.
 ///
-/// Owns: the verdict; it is pure. Must never: excuse a row because of its rank, or judge a memory whose last write has an
-/// unknown outcome.
+/// The check is a pure function. A low rank does not excuse a wrong row. Memories whose last write has an unknown
+/// outcome are not judged.
 import Client
 
 struct FreshnessFault: Hashable, Sendable {
@@ -14,7 +14,7 @@ struct FreshnessFault: Hashable, Sendable {
         case wrong = "WRONG"
     }
     var kind: Kind
-    /// Of the memory; empty when the answer is about none.
+    /// The id of the memory concerned, or empty if there is none.
     var id: String
     var reason: String
 }

@@ -1,7 +1,7 @@
 /// What all clients of a freshness drill have seen, and what none of them may see any more.
 ///
-/// Owns: the report while it grows, and the contents that were acknowledged as deleted or replaced. Must never: bury a
-/// content before its write was acknowledged: until then it may rightly be found.
+/// Content is marked as deleted or replaced only after that write was acknowledged, because until then a recall may
+/// rightly find it.
 import Synchronization
 
 final class FreshnessLedger: Sendable {

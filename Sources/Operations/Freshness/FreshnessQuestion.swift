@@ -1,7 +1,6 @@
 /// What a client of the freshness drill knows of one memory of its own, and what it asks a node.
 ///
-/// Owns: the requests as a node takes them, and which rows a question's filters let pass. Must never: ask for anything that
-/// the answer may rightly leave out.
+/// A question must not expect anything that a correct answer may leave out, or the drill would raise false alarms.
 import Client
 import JSON
 
@@ -100,7 +99,7 @@ enum FreshnessWrite {
         request("DELETE", "/api/v1/memories/\(memory.id)", nil)
     }
 
-    /// By the one word that stands nowhere else.
+    /// Forgets the memory by the word that only it contains.
     static func forget(_ memory: FreshnessMemory) -> APIRequest {
         request(
             "POST", "/api/v1/forget",
@@ -127,7 +126,7 @@ enum FreshnessWrite {
 }
 
 extension APIRequest {
-    /// In a line, for people.
+    /// A one-line description for reports.
     var summary: String {
         "\(method) \(target)" + (body.map { " " + String(decoding: $0, as: UTF8.self) } ?? "")
     }

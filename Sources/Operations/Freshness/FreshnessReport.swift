@@ -1,11 +1,11 @@
 /// What the rounds of a freshness drill saw: counts, latencies, and every miss and ghost.
 ///
-/// Owns: the table, the JSON and the verdict. Must never: pass with a fault, or when hardly anything was seen.
+/// A run fails if it found a fault, and also if it observed too little to prove anything.
 import Client
 import JSON
 
 public struct FreshnessReport: Hashable, Sendable {
-    /// Of the rounds, so many may end without the cluster having said how, before the run has shown too little.
+    /// The largest share of rounds that may have an unknown outcome. Beyond it the run has shown too little.
     private static let unknownShareMax = 0.1
 
     public var seed: UInt64 = 0
@@ -15,12 +15,12 @@ public struct FreshnessReport: Hashable, Sendable {
     public var rounds = 0
     public var stores = 0
     public var updates = 0
-    /// With those that were forgotten or archived.
+    /// This count includes memories that were forgotten or archived.
     public var deletes = 0
     /// Promotions, moves to another namespace, and returns from the archive.
     public var others = 0
     public var recalls = 0
-    /// Of the recalls, with `ranking=vector`.
+    /// The number of recalls that used `ranking=vector`.
     public var byMeaning = 0
     public var misses = 0
     public var ghosts = 0
@@ -31,7 +31,7 @@ public struct FreshnessReport: Hashable, Sendable {
     public var storeMicroseconds: [Int64] = []
     public var recallMicroseconds: [Int64] = []
     public var seconds = 0.0
-    /// In words, the first hundred.
+    /// Descriptions of the first hundred faults.
     public var faults: [String] = []
     /// The first reasons why an outcome is unknown.
     public var unknownReasons: [String] = []

@@ -1,8 +1,7 @@
-/// The freshness property: what is stored, changed or deleted through one node is at once so for a recall through another.
+/// Checks freshness: a recall through one node at once sees what was stored, changed or deleted through another.
 ///
-/// Owns: the clients of a run, on any cluster that serves: real processes in a drill, nodes of this process in a test. Must
-/// never: begin before every node takes all kinds of commands, and with a vector: what a cluster in its first moments
-/// cannot do yet is not what is looked at.
+/// It works on real processes in a drill and on in-process nodes in a test. It first waits until every node takes all
+/// kinds of commands, with vectors, so that a cluster that is still starting raises no false alarm.
 import Client
 import JSON
 
@@ -10,9 +9,10 @@ public struct FreshnessRun: Sendable {
     public struct Options: Hashable, Sendable {
         public var rounds: Int
         public var clients: Int
-        /// Of what the clients draw; which of them is answered first it does not decide.
+        /// The seed fixes the clients' random choices, but not the order in which they are answered.
         public var seed: UInt64
-        /// Of the recalls. With anything but linearizable the property does not hold, and the run has to see that.
+        /// The read level of the recalls. Weaker levels than linearizable serve to show that the run notices stale
+        /// answers.
         public var consistency: Consistency
         public init(rounds: Int, clients: Int, seed: UInt64, consistency: Consistency = .linearizable) {
             self.rounds = rounds
@@ -22,9 +22,9 @@ public struct FreshnessRun: Sendable {
         }
     }
     public enum Event: Sendable {
-        /// So many are over.
+        /// This many rounds have finished.
         case round(Int)
-        /// In words.
+        /// A fault was found; the text describes it.
         case fault(String)
     }
     private static let readyLimit = Duration.seconds(30)
@@ -114,7 +114,7 @@ struct FreshnessWire: Sendable {
         var answer: Answer
         var microseconds: Int64
 
-        /// In a line, for people.
+        /// A one-line description for the terminal.
         var text: String {
             switch answer {
             case .answered(let status, _, let text): "\(status) \(text)"

@@ -1,7 +1,6 @@
 /// Texts that resemble each other: a small vocabulary by topics, and in each text one word that stands nowhere else.
 ///
-/// Owns: the words. Must never: give two texts the same word of their own; what a recall has to find, and what it must not
-/// find any more, is told apart by it.
+/// That word must be unique, because it is how the drill tells what a recall has to find from what it must not.
 
 /// What a memory says.
 struct FreshnessText: Hashable, Sendable {
@@ -22,7 +21,7 @@ struct FreshnessTexts: Sendable {
         static let common = 4
         static let title = 2
     }
-    /// Of a hundred contents, so many are one of the last few but for a word.
+    /// The percentage of contents that repeat a recent one except for one word.
     private static let copies = 30
     private static let lately = 8
 

@@ -1,7 +1,7 @@
 /// Counts latencies in bounded memory, whatever the length of the run.
 ///
 /// Buckets are exact below 256 and at most 1/128 wide relative to their value above, so a quantile is off by less than
-/// 0.8 %. Owns: the counts. Must never: grow with the number of samples.
+/// 0.8 %.
 
 struct LatencyHistogram: Sendable {
     /// Sub-buckets of every power of two.

@@ -1,7 +1,6 @@
 /// One closed-loop client: a connection, one request under way, and what came of them.
 ///
-/// Owns: its connection and its clock points. Lives on one event loop and is touched there only. Must never: retry; a
-/// request that failed is an error in the report.
+/// The client is confined to one event loop. It never retries, so every failed request shows in the report.
 import Client
 import NIOCore
 

@@ -1,7 +1,7 @@
 /// Runs closed-loop clients against a cluster and reports what they saw.
 ///
-/// Owns: the event loop that all clients share (one: the loader runs on the cores it measures) and the order of a run:
-/// look up ids, connect, warm up, measure. Must never: count anything before all clients are connected.
+/// All clients share one event loop, because the loader runs on the cores it measures. A run looks up ids, connects all
+/// clients and warms up before it counts anything.
 import Client
 import JSON
 import NIOCore

@@ -1,6 +1,4 @@
 /// What a load run is asked to do.
-///
-/// Owns: the choices and their limits. Must never: connect to anything.
 import Client
 
 /// One kind of request. A run sends only one kind, so that its latencies mean one thing.

@@ -1,6 +1,6 @@
 /// What a load run saw.
 ///
-/// Owns: the result and its line of JSON, the same shape as that of the loader that measures etcd beside it.
+/// Its JSON has the same shape as that of the etcd loader, so that the two can be compared.
 import JSON
 
 public struct LoadReport: Hashable, Sendable {

@@ -1,7 +1,7 @@
 /// Makes the requests of a load run: the same seed gives every client the same sequence.
 ///
-/// Owns: request bytes, ready to be sent. Must never: cost much; the loader shares its cores with what it measures, so
-/// heads are built once and bodies are appended to them.
+/// The loader shares its cores with what it measures and has to be cheap, so heads are built once and bodies are
+/// appended to them.
 import Client
 import NIOCore
 
@@ -23,7 +23,7 @@ struct LoadRequests {
 
     private let options: LoadOptions
     private let endpoint: Endpoint
-    /// Only for `getMemory`.
+    /// The ids to read. Only `getMemory` uses them.
     private let ids: [String]
     private let vocabulary: [[UInt8]]
     private let value: [UInt8]

@@ -1,8 +1,7 @@
 /// How long each kind of request takes on a store of a given size: one client, one request at a time, against real nodes.
 ///
-/// Owns: the data it fills in, the requests, the table. The same kinds and budgets as v0.6.3 publishes for its own calls
-/// inside one process; here each is an HTTP request, and each read is linearizable. Must never: run against data that
-/// anybody needs: it writes.
+/// The kinds and budgets are those that v0.6.3 publishes for its in-process calls; here each is an HTTP request, and
+/// each read is linearizable. The measurement writes its own data, so do not run it on a cluster that is in use.
 import Client
 import JSON
 

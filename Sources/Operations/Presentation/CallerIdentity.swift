@@ -1,6 +1,6 @@
-/// Who the person at the terminal is, when nobody says.
+/// Derives the acting agent and the default namespace when the user names none.
 ///
-/// Owns: the rules for the acting agent and for the default namespace. Must never: reveal the host when asked not to.
+/// The host name must not appear if the user asked to hide it.
 import Foundation
 
 public enum CallerIdentity {

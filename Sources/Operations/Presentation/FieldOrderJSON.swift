@@ -1,6 +1,6 @@
 /// A memory as indented JSON with its fields in their traditional order, as `get` prints it.
 ///
-/// Owns: the order and the indentation. Must never: be used where a machine reads; that is the compact form.
+/// This form is for people. Output for programs uses the compact form.
 import Client
 import JSON
 

@@ -1,6 +1,6 @@
 /// Members and changes of membership as people read them.
 ///
-/// Owns: the wording. Must never: call a change done that is not.
+/// A change that is still under way must not be described as done.
 import Client
 
 public enum MembershipText {

@@ -1,7 +1,6 @@
 /// Memories as lines of text, in the shapes that existing scripts read.
 ///
-/// Owns: the line formats of the compatible command line. Must never: colour anything but recall, or anything that is
-/// not a terminal.
+/// The formats are those of v0.6.3. Only recall uses colour, and only on a terminal.
 import Client
 import Intake
 import JSON
