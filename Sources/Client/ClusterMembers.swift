@@ -12,7 +12,7 @@ public struct ClusterMember: Hashable, Sendable {
     public var incarnation: String?
     /// The voter that leaves when this one votes.
     public var replaces: UInt64?
-    /// Known to the leader only.
+    /// Only the leader knows this.
     public var matchIndex: UInt64?
     public var lagEntries: UInt64?
     public var lastContactMilliseconds: UInt64?
@@ -38,7 +38,7 @@ public struct ClusterMembers: Hashable, Sendable {
     public var leaderID: UInt64?
     /// A change of voters is between its two steps.
     public var isJoint: Bool
-    /// Ascending by id.
+    /// The members, in ascending order of id.
     public var members: [ClusterMember]
     /// The document as it came.
     public var document: JSONValue
@@ -81,7 +81,7 @@ public struct TransferAnswer: Hashable, Sendable {
 
 /// A member to be added.
 public struct NewMember: Hashable, Sendable {
-    /// nil: the next free one.
+    /// The new member's id, or nil for the next free one.
     public var id: UInt64?
     /// host:port of its Raft listener.
     public var address: String

@@ -23,7 +23,8 @@ enum ErrorText {
         return String(body.prefix(textCharactersMax))
     }
 
-    /// Whether a write took effect although too few of the other stores have it yet: another node would only say the same.
+    /// Whether a write took effect although too few of the other stores have it yet: another node would only say the
+    /// same.
     static func saysCommitted(_ response: HTTPResponse) -> Bool {
         do throws(JSONError) {
             return try JSONValue.parse(response.bodyBytes)["committed"]?.boolValue == true

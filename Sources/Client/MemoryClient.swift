@@ -43,8 +43,8 @@ public actor MemoryClient {
 
     /// Sends until a node answers with anything but 503, through all endpoints, in rounds, until the call's time is up.
     ///
-    /// A timeout or a lost connection leaves open whether the node acted; repeating is safe because reads change nothing
-    /// that matters and writes carry an idempotency key.
+    /// A timeout or a lost connection leaves open whether the node acted; repeating is safe because reads change
+    /// nothing that matters and writes carry an idempotency key.
     /// - Parameter first: index of the endpoint to begin with; nil begins with the one that worked last.
     public func send(_ request: APIRequest, first: Int? = nil) async throws(ClientError) -> Answer {
         precondition(

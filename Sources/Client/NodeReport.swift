@@ -7,7 +7,7 @@ public struct NodeReport: Hashable, Sendable {
         public var address: String
         /// voter, learner, joining or outgoing; empty from a node that does not say.
         public var role: String
-        /// Known to the leader only.
+        /// Only the leader knows this.
         public var matchIndex: UInt64?
         public var lagEntries: UInt64?
         public var lastContactMilliseconds: UInt64?

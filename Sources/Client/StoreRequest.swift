@@ -17,7 +17,7 @@ public struct StoreRequest: Hashable, Sendable {
     public var ttlSeconds: Int?
     public var scope: String?
     public var metadata: JSONObject?
-    /// One is made when nil.
+    /// If this is nil, the client generates a key.
     public var idempotencyKey: String?
 
     public init(

@@ -16,8 +16,8 @@ public final class EmbeddingCache: Sendable {
     private struct Slot {
         var key: ContentHash
         var vector: [Float]
-        /// Set by every hit, cleared when the hand passes: a second chance (the CLOCK algorithm, nearly LRU without moving
-        /// anything on a hit).
+        /// Set by every hit, cleared when the hand passes: a second chance (the CLOCK algorithm, nearly LRU without
+        /// moving anything on a hit).
         var used = false
     }
 
@@ -45,8 +45,8 @@ public final class EmbeddingCache: Sendable {
         }
     }
 
-    /// The vector of `text`, computed by `embed` when it is not known. Two callers that miss the same text at the same time
-    /// both compute it: waiting for each other would cost more than it saves.
+    /// The vector of `text`, computed by `embed` when it is not known. Two callers that miss the same text at the same
+    /// time both compute it: waiting for each other would cost more than it saves.
     public func vector(of text: String, orElse embed: (String) -> [Float]) -> [Float] {
         // Without a hash function there is no cache; the vector comes all the same.
         guard capacity > 0, let key = ContentHash(of: text) else { return embed(text) }

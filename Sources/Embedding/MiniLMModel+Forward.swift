@@ -8,7 +8,7 @@ import CTensorKernels
 final class MiniLMScratch: @unchecked Sendable {
     // Sendable: handed from thread to thread by `ScratchPool` only, which lends it to one caller at a time.
 
-    /// As many tokens as the longest text has. More would leave the second-level cache (measured: no faster).
+    /// A pass holds as many tokens as the longest text. More would overflow the L2 cache, and measured no faster.
     static let tokensMax = WordPiece.tokensMax
 
     /// The tokens' state between two steps.

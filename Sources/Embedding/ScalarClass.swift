@@ -15,8 +15,8 @@ enum ScalarClass {
     case mark
     case letter
 
-    /// The tables of the tokeniser the model is used with everywhere stand at Unicode 8: what came later is a letter. This
-    /// also keeps the ids the same when Swift's own tables move on.
+    /// The tables of the tokeniser the model is used with everywhere stand at Unicode 8: what came later is a letter.
+    /// This also keeps the ids the same when Swift's own tables move on.
     private static let tableVersion = 8
 
     static func of(_ scalar: Unicode.Scalar) -> ScalarClass {
@@ -61,7 +61,8 @@ enum ScalarClass {
         }
     }
 
-    /// The blocks that count as Chinese: not kana, not Hangul. U+2B820 to U+2B91F are missing in the reference, so here too.
+    /// The blocks that count as Chinese: not kana, not Hangul. U+2B820 to U+2B91F are missing in the reference, so here
+    /// too.
     private static func isIdeograph(_ value: UInt32) -> Bool {
         switch value {
         case 0x4e00...0x9fff, 0x3400...0x4dbf, 0xf900...0xfaff, 0x20000...0x2a6df, 0x2a700...0x2b73f,

@@ -16,9 +16,9 @@ public final class TextEmbedder: Sendable {
 
     /// Name and content of the model: vectors may be compared when their tags are equal.
     ///
-    /// The digits come from the SHA-256 of the whole file, computed at every start. Size and header would be cheaper, but
-    /// a model trained further has the same size and the same header, and its vectors mean something else. Hashing costs
-    /// 0.1 s, once per process. The vocabulary needs no digits of its own because only one is accepted.
+    /// The digits come from the SHA-256 of the whole file, computed at every start. Size and header would be cheaper,
+    /// but a model trained further has the same size and the same header, and its vectors mean something else. Hashing
+    /// costs 0.1 s, once per process. The vocabulary needs no digits of its own because only one is accepted.
     public let modelTag: String
 
     /// The instruction set in use, for the log: "AVX-512", "AVX2", "NEON" or "portable".
@@ -57,8 +57,8 @@ public final class TextEmbedder: Sendable {
         }
     }
 
-    /// The same vectors as one by one, bit for bit, in the same order. Short texts share passes, which spares reading the
-    /// weights once per text: several times faster for texts of a few words.
+    /// The same vectors as one by one, bit for bit, in the same order. Short texts share passes, which spares reading
+    /// the weights once per text: several times faster for texts of a few words.
     public func embed(_ texts: [String]) -> [[Float]] {
         var vectors: [[Float]] = []
         vectors.reserveCapacity(texts.count)

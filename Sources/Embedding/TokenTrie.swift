@@ -1,5 +1,5 @@
-/// The vocabulary as two tries over characters, one for pieces that begin a word and one for those that go on with it, so
-/// that the longest matching piece is found in one walk.
+/// The vocabulary as two tries over characters, one for pieces that begin a word and one for those that go on with it,
+/// so that the longest matching piece is found in one walk.
 ///
 /// Characters are compared by scalar value, because Swift's strings would treat equivalent characters as equal.
 
@@ -9,7 +9,8 @@ struct TokenTrie: Sendable {
         case continuation = 1
     }
 
-    /// Edges in a hash table with open addressing: (node, character) + 1, 0 being a free place, and the node it leads to.
+    /// Edges in a hash table with open addressing: (node, character) + 1, 0 being a free place, and the node it leads
+    /// to.
     private var edges: [UInt64]
     private var targets: [Int32] = []
     private var edgeCount = 0

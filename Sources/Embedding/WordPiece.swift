@@ -7,8 +7,8 @@ final class WordPiece: Sendable {
     /// What the model takes, special tokens included; the rest of the text is cut off.
     static let tokensMax = 256
     /// Reading stops as soon as there are enough tokens, usually after a kilobyte. Characters that yield none (spaces,
-    /// controls, accents, the inside of an endless word) would prolong it without limit, so no more than this is looked at:
-    /// four times what a memory may hold.
+    /// controls, accents, the inside of an endless word) would prolong it without limit, so no more than this is looked
+    /// at: four times what a memory may hold.
     static let byteCountMax = 1 << 18
     /// A word with more characters is unknown as a whole.
     static let wordLengthMax = 100

@@ -10,8 +10,8 @@ protocol WordSink {
 
 struct WordSplitter {
     private var word: [Unicode.Scalar] = []
-    /// The combining class of every character in `word`; those from `reorderableFrom` on are marks that a later mark of a
-    /// lower class moves in front of, as canonical order wants it.
+    /// The combining class of every character in `word`; those from `reorderableFrom` on are marks that a later mark of
+    /// a lower class moves in front of, as canonical order wants it.
     private var classes: [UInt8] = []
     private var reorderableFrom = 0
 

@@ -8,7 +8,7 @@ import Operations
 enum ImportFile {
     private static let databaseMark = Array("SQLite format 3\0".utf8)
 
-    /// gzip, zip, xz, zstd, bzip2.
+    /// The magic bytes of gzip, zip, xz, zstd and bzip2.
     private static let packedMarks: [[UInt8]] = [
         [0x1F, 0x8B], Array("PK\u{3}\u{4}".utf8), [0xFD, 0x37, 0x7A], [0x28, 0xB5, 0x2F, 0xFD], Array("BZh".utf8),
     ]
@@ -66,7 +66,7 @@ extension DatabaseImportSource {
         var copy: String?
 
         init(_ path: String, query: String = "", copy: String? = nil) {
-            // Of a path a URI understands all but these three.
+            // Only these three characters of a path have to be escaped in SQLite's URIs.
             let escaped = path.replacing("%", with: "%25").replacing("?", with: "%3f").replacing("#", with: "%23")
             address = "file:\(escaped)\(query)"
             self.copy = copy

@@ -151,13 +151,13 @@ struct TimeWords {
                 nanoseconds = digits
             }
         }
-        // As a leap second is written.
+        // Second 60 is allowed, because that is how a leap second is written.
         guard hour <= 23, minute <= 59, second <= 60, digitsAhead == 0 else { return false }
         clock = CalendarTime.Clock(seconds: hour * 3_600 + minute * 60 + second, nanoseconds: nanoseconds)
         return true
     }
 
-    /// `+01:00`, `+0100`, `+01`.
+    /// Reads an offset such as `+01:00`, `+0100` or `+01`.
     private mutating func takeOffset() -> Bool {
         guard offsetSeconds == nil || hasOffsetName else { return false }
         let sign: Int64 = take("-") ? -1 : 1

@@ -38,7 +38,7 @@ public enum WrittenText {
         return units
     }
 
-    /// Without the blanks around it. Names are taken in like this: nobody sees those blanks.
+    /// Removes surrounding blanks. Names are trimmed because invisible blanks should not make two names differ.
     public static func trimmed(_ text: String) -> String {
         let scalars = text.unicodeScalars
         guard let first = scalars.firstIndex(where: { !$0.properties.isWhitespace }),

@@ -4,7 +4,7 @@
 /// caller that knows the zone passes it in.
 
 public struct WrittenTime: Hashable, Sendable {
-    /// What the clock on the wall shows, as seconds since 1970 if it hung in Greenwich, to the seconds that it is ahead.
+    /// Maps a local wall-clock time, given as seconds since 1970 as if it were UTC, to its UTC offset in seconds.
     public typealias Zone = (_ wallSeconds: Int64) -> Int64
 
     /// What to write instead, for messages.

@@ -62,7 +62,7 @@ public struct JSONWriter: Sendable {
         comma()
         quoted(value)
     }
-    /// null when nil.
+    /// Writes the string, or `null` for nil.
     public mutating func string(_ value: String?) {
         if let value { string(value) } else { null() }
     }

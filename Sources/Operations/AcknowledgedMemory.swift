@@ -9,8 +9,8 @@ public struct AcknowledgedMemory: Hashable, Sendable {
     public var title: String
     public var content: String
     public var idempotencyKey: String
-    /// The row's version at the acknowledgement, when the node named it. It moves only when the row is written again, so
-    /// a write that was applied twice shows here.
+    /// The row's version at the acknowledgement, when the node named it. It moves only when the row is written again,
+    /// so a write that was applied twice shows here.
     public var entityTag: String?
     /// The node that acknowledged.
     public var endpoint: Endpoint

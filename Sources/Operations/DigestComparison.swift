@@ -1,5 +1,5 @@
-/// Compares what all nodes hold: their rolling digests at one index, also under load; and, when those differ or when asked,
-/// the content of their tables, down to the first row that is not the same.
+/// Compares what all nodes hold: their rolling digests at one index, also under load; and, when those differ or when
+/// asked, the content of their tables, down to the first row that is not the same.
 ///
 /// This implements `mneme cluster verify`. It only reads, and nodes that it could not compare do not count as equal.
 import Client

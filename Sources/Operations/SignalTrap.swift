@@ -7,8 +7,8 @@ import Foundation
 import Synchronization
 
 public enum SignalTrap {
-    /// Runs `body`; the first signal calls `onSignal` and cancels the body's task, a second one ends the process. One that
-    /// came since the last use counts as the first.
+    /// Runs `body`; the first signal calls `onSignal` and cancels the body's task, a second one ends the process. One
+    /// that came since the last use counts as the first.
     /// - Returns: the body's result and the signal that came, if any.
     public static func run<Result: Sendable>(
         onSignal: @escaping @Sendable (Int32) -> Void,
@@ -31,7 +31,7 @@ public enum SignalTrap {
 /// What listens. It is made once and never ends.
 private final class SignalListener: Sendable {
     private struct State {
-        /// Those that run now, by number; more than one only where tests run side by side.
+        /// The running bodies, by number. There are several only when tests run in parallel.
         var bodies: [Int: @Sendable (Int32) -> Void] = [:]
         var begun = 0
         /// The last one, until the next use begins.
@@ -40,7 +40,7 @@ private final class SignalListener: Sendable {
         var isUnheard = false
     }
     static let shared = SignalListener()
-    /// For the next body to begin. Without one there is nothing to clean up, and the signal means what it always does.
+    /// How long a signal waits for the next body. If none begins, there is nothing to clean up and the process exits.
     private static let graceSeconds = 1
     private static let registrationSecondsMax = 1
 

@@ -8,7 +8,7 @@ public enum TLSError: Error, Equatable, Sendable, CustomStringConvertible {
     case notYetValid
     case selfSigned
     case unknownAuthority
-    /// As before, and this system has no certificates of authorities at all; where they would be.
+    /// The certificate was not accepted, and the system has no trusted authorities at these locations.
     case noAuthorities(file: String, directories: [String])
     /// Any other fault of the server's certificate, in OpenSSL's words.
     case untrusted(String)

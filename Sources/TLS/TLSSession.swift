@@ -15,7 +15,7 @@ final class TLSSession {
         case failed(TLSError)
     }
 
-    /// As many bytes are handed over at a time, so that OpenSSL's buffers, which never shrink, stay small.
+    /// Data goes to OpenSSL in pieces of this size, so that its buffers, which never shrink, stay small.
     private static let pieceBytes = 4 << 10
     /// What fits into one record.
     private static let recordBytes = 16 << 10

@@ -9,7 +9,7 @@ public final class TLSTrouble: Sendable {
 
     public init() {}
 
-    /// The reason, once.
+    /// Returns the recorded error and clears it.
     public func take() -> TLSError? {
         reason.withLock { reason in
             defer { reason = nil }

@@ -15,10 +15,10 @@ struct WaitingWrites {
 
     mutating func append(_ write: Write) { queue.append(write) }
 
-    /// All that is here may leave.
+    /// Marks all queued writes as flushed.
     mutating func flush() { queue.mark() }
 
-    /// The next that may leave.
+    /// Removes and returns the next flushed write.
     mutating func next() -> Write? {
         if let write = interrupted {
             interrupted = nil

@@ -19,7 +19,7 @@ struct GraphWalk {
         return result
     }
 
-    /// From the entry down to just above `layer`, each time to the node that no neighbour betters.
+    /// Descends greedily from the entry to just above `layer`, ending each layer at a node with no nearer neighbour.
     func descend(from entry: GraphEntry, to layer: Int) -> Candidate {
         var nearest = Candidate(score: score(entry.slot), slot: entry.slot)
         guard entry.level > layer else { return nearest }

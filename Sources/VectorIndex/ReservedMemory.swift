@@ -15,7 +15,7 @@ final class ReservedMemory: @unchecked Sendable {
     // Sendable: `base` and `reservedBytes` never change. `usableBytes` is read and written by `grow` and `map` alone,
     // which the owner of the index's registry lock (or, for the upper links, of its linker lock) calls.
 
-    /// Also the size of a large page, which spares walks most of their address translations.
+    /// A chunk is the size of a huge page, which spares walks most of their address translations.
     static let chunkBytes = 2 << 20
 
     let base: UnsafeMutableRawPointer

@@ -37,7 +37,7 @@ extension VectorIndex {
             next = last
             last = count.load(ordering: .acquiring)
         }
-        // Of a key that is there twice, the later slot.
+        // If a key is there twice, its later slot wins.
         var latest: [Int64: Int] = [:]
         for match in matches { latest[match.key] = max(latest[match.key] ?? 0, match.slot) }
         matches.removeAll { latest[$0.key] != $0.slot }

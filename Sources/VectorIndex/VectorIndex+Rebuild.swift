@@ -67,8 +67,8 @@ extension VectorIndexRebuild {
         }
     }
 
-    /// Brings the copy up to what the source holds now, in a few milliseconds a million slots. While it runs, nothing may
-    /// be appended to or removed from the source. Slots differ from the source's: bitmaps are to be made anew.
+    /// Brings the copy up to what the source holds now, in a few milliseconds a million slots. While it runs, nothing
+    /// may be appended to or removed from the source. Slots differ from the source's: bitmaps are to be made anew.
     public consuming func finish() throws(VectorIndexError) -> Finished {
         let firstNewSlot = index.slotCount
         try copySlots(below: source.slotCount)

@@ -47,7 +47,7 @@ public enum VectorIndexFile {
         var coveredIndex: UInt64
         var sections: [SectionPlace] = []
 
-        /// What the counts ask for.
+        /// Returns the size that the section must have, given the header's counts.
         func bytes(of section: Section) -> Int {
             switch section {
             case .keys: count * 8

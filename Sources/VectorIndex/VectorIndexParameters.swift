@@ -63,9 +63,9 @@ public struct MemoryReport: Sendable, Equatable {
     public var slots: Int
     /// One byte per component: what walks and scans read.
     public var codes: Int
-    /// Layer 0.
+    /// The bytes of the links in layer 0.
     public var links: Int
-    /// The layers above.
+    /// The bytes of the links in the upper layers.
     public var upperLinks: Int
     /// Single precision: what results are ranked by. After a load these are pages of the file, which the system can
     /// drop.

@@ -38,7 +38,7 @@ struct FederationFlags: ParsableArguments {
         do { return try PeerURL.list(parsing: quorumPeers) } catch { throw ValidationError("\(error)") }
     }
 
-    /// nil: no peers are spoken to.
+    /// Returns nil if the node has no federation peers.
     func options() throws -> FederationOptions? {
         let peers = try peers()
         guard quorumWrites > 0, !peers.isEmpty else { return nil }

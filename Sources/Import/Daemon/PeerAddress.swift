@@ -5,7 +5,7 @@ import Client
 import Operations
 
 public struct PeerAddress: Hashable, Sendable, CustomStringConvertible {
-    /// Without slashes at the end; scheme and host in small letters, so that one peer has one name.
+    /// The address with scheme and host in lower case and no trailing slash, so that one peer has one name.
     public let description: String
     let isTLS: Bool
     let endpoint: Endpoint
@@ -39,7 +39,7 @@ public struct PeerAddress: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// A comma list; blanks around the commas are dropped.
-    /// - Throws: for one that is no address or stands there twice, and for none.
+    /// - Throws: if the list is empty, or an entry is invalid or repeated.
     public static func list(parsing text: String) throws(OperationsError) -> [PeerAddress] {
         var found: [PeerAddress] = []
         for part in text.split(separator: ",") {

@@ -19,7 +19,7 @@ struct ReadCourse: Sendable {
         fileprivate let isWhole: Bool
         fileprivate let began: ContinuousClock.Instant
         fileprivate var newest: Int64?
-        /// nil: from the beginning.
+        /// The time to read from, or nil to read everything.
         let since: String?
 
         mutating func saw(_ rows: [SharedRow]) {
@@ -27,7 +27,7 @@ struct ReadCourse: Sendable {
         }
     }
 
-    /// - Parameter earliest: of rows that are known to have come in late; `max`: of none.
+    /// - Parameter earliest: the earliest time stamp of rows known to have arrived late, or `max` if there are none.
     func begin(earliest: Int64 = .max) -> Reading {
         let began = ContinuousClock.now
         let isWhole = wholeAt.map { began >= $0 } ?? true

@@ -11,7 +11,7 @@ public struct SyncDaemon: Sendable {
         /// The addresses of the cluster's nodes.
         public var endpoints: [Endpoint]
         public var clusterAPIKey: String?
-        /// Sent to the peers.
+        /// The API key that is sent to the peers.
         public var apiKey: String?
         /// Names the daemon to both sides; one that stays the same keeps the peers' tables of clocks short.
         public var agentID = "mneme-sync"

@@ -72,7 +72,7 @@ actor SyncLedger {
         return news
     }
 
-    /// The other side took these.
+    /// Records that the other side accepted these rows.
     func wentOver(_ rows: [SharedRow], of side: Side, _ line: Line) throws(OperationsError) {
         guard !rows.isEmpty else { return }
         try file.transaction { () throws(OperationsError) in

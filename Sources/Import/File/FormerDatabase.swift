@@ -174,8 +174,8 @@ final class FormerDatabase {
             OR (\(time("i.updated_at")) = \(time("m.updated_at")) AND i.id > m.id))
         """
 
-    /// The row that is there keeps its id and its author. A vector of another text is worse than none: v0.6.3 makes those
-    /// that are missing.
+    /// The row that is there keeps its id and its author. A vector of another text is worse than none: v0.6.3 makes
+    /// those that are missing.
     private static func merge(_ isNewer: String) -> String {
         """
         UPDATE main.memories AS m SET

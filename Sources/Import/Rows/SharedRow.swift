@@ -75,7 +75,8 @@ struct SharedRow: Sendable {
     }
 }
 
-/// 64 bits that are the same for the same texts in every process (Fowler–Noll–Vo, and a last stir so that all bits count).
+/// 64 bits that are the same for the same texts in every process (Fowler–Noll–Vo, and a last stir so that all bits
+/// count).
 struct Fingerprint {
     private var state: UInt64 = 0xCBF2_9CE4_8422_2325
 

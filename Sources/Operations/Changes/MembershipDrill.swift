@@ -1,4 +1,5 @@
-/// A cluster that changes completely under load: two nodes join, two are removed, the leader among them, one is replaced.
+/// A cluster that changes completely under load: two nodes join, two are removed, the leader among them, one is
+/// replaced.
 
 public struct MembershipDrill: Sendable {
     private let drill: ChangeDrill

@@ -1,4 +1,4 @@
-/// The rounds of a freshness client: one write through one node, and at once what a recall through another has to say of it.
+/// In each round a freshness client writes through one node and at once checks a recall through another.
 ///
 /// Operations are drawn at random with fixed weights. A memory counts as changed or deleted only once a node has
 /// acknowledged it.

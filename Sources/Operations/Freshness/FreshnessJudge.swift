@@ -21,7 +21,7 @@ struct FreshnessFault: Hashable, Sendable {
 
 struct FreshnessJudge {
     var question: FreshnessQuestion
-    /// Has to be among the hits.
+    /// The memory that has to be among the results, if any.
     var wanted: FreshnessMemory?
     /// The memories of the client that asks, by id, as they are for certain.
     var own: [String: FreshnessMemory]

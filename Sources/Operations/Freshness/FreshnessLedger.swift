@@ -41,7 +41,7 @@ final class FreshnessLedger: Sendable {
         }
     }
 
-    /// It may be found again.
+    /// Allows content that was marked as gone to be found again.
     func exhume(_ content: String) { state.withLock { $0.graves[content] = nil } }
 
     func isBuried(_ content: String, before burials: Int) -> Bool {

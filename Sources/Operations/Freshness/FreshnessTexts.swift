@@ -110,7 +110,7 @@ public struct VariedText: Sendable {
     /// What a node embeds of a memory that says this.
     public let whole: String
 
-    /// - Parameter number: of which each text has its own.
+    /// - Parameter number: a number that no other text has.
     public init(_ number: Int, seed: UInt64) {
         // Not by the generator's own step, or neighbours would have the same words.
         var random = SeededGenerator(seed: seed ^ UInt64(truncatingIfNeeded: number) &* 0xd134_2543_de82_ef95)
@@ -123,7 +123,7 @@ public struct VariedText: Sendable {
 }
 
 extension SeededGenerator {
-    /// 0 ..< count.
+    /// Returns a random number in `0..<count`.
     mutating func below(_ count: Int) -> Int { Int(next() % UInt64(count)) }
 
     /// True in so many of a hundred draws.

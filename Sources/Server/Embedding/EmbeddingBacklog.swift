@@ -13,7 +13,7 @@ struct EmbeddingBacklog: Sendable {
     /// Texts of one command: a second of one core's work at most.
     private static let batch = 32
     private static let pause = Duration.milliseconds(100)
-    /// After a failure: a full disk or a lost majority does not end in a moment, and looking at all rows takes time.
+    /// This pause is longer because a full disk or a lost majority lasts a while, and scanning all rows is costly.
     private static let pauseAfterFailure = Duration.seconds(5)
 
     let service: MemoryCluster

@@ -118,7 +118,7 @@ public final class EmbeddingService: Sendable {
         }
     }
 
-    /// nil: its turn came after the deadline, or the service stops.
+    /// Returns nil if the work's turn came after the deadline or the service is stopping.
     private func inPool<Result: Sendable>(
         until deadline: ContinuousClock.Instant? = nil, _ body: @escaping @Sendable () -> Result
     ) async -> Result? {

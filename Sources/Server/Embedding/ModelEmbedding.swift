@@ -16,7 +16,7 @@ public enum ModelChoice: Hashable, Sendable {
     case usual
     /// The model is in this directory. If it is missing, the node does not start.
     case directory(String)
-    /// Words alone.
+    /// The node uses no model and recalls by words alone.
     case none
 
     /// Where the set-up puts it when nothing else is said: `mneme/model` in the user's cache directory.

@@ -6,7 +6,7 @@ import Raft
 
 public struct MembershipPlan: Hashable, Sendable {
     public struct Addition: Hashable, Sendable {
-        /// nil: the next free one.
+        /// The new member's id, or nil for the next free one.
         public var id: UInt64?
         /// host:port of its Raft listener.
         public var address: String

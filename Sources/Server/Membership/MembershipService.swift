@@ -9,7 +9,7 @@ struct MembershipService: ClusterService {
     let clusterName: String
     let nodeID: UInt64
 
-    /// For the first step to be committed. A healthy cluster takes a few round trips; an election may come between.
+    /// How long the first step may take to commit. It needs a few round trips, but an election may come between.
     private static let decisionMilliseconds: UInt64 = 10_000
     /// What was refused because of the moment (an election, another change) is asked again for so long.
     private static let retryMilliseconds: UInt64 = 5_000

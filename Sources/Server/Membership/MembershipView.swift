@@ -45,7 +45,7 @@ public struct MembershipView: Hashable, Sendable {
     public var isJoint: Bool
     public var nextFreeID: UInt64
     public var featureLevel: UInt16
-    /// Ascending by id.
+    /// The members, in ascending order of id.
     public var members: [Member]
 
     public init(
@@ -77,7 +77,7 @@ struct MembershipFacts: Hashable, Sendable {
     var term: UInt64
     var leaderID: UInt64?
     var lastIndex: UInt64
-    /// Leader only.
+    /// Only the leader knows the progress of its peers.
     var progress: [Progress]
 
     func view(clusterName: String, nodeID: UInt64) -> MembershipView {

@@ -1,5 +1,5 @@
-/// How long a recall takes in stores of a given size, and how long such a store takes to open: without HTTP and consensus,
-/// and without the embedding of the question, which are measured elsewhere and do not grow with the store.
+/// How long a recall takes in stores of a given size, and how long such a store takes to open: without HTTP and
+/// consensus, and without the embedding of the question, which are measured elsewhere and do not grow with the store.
 ///
 /// A query that finds nothing does not count as answered, however fast it was.
 import Foundation
@@ -37,7 +37,7 @@ public struct RecallMeasurement: Sendable {
     private let memories: SyntheticMemories
     private var options: StoreOptions
 
-    /// - Parameter directory: of the store.
+    /// - Parameter directory: the directory that holds the store.
     public init(directory: String, memories: Int) {
         self.directory = directory
         self.memories = SyntheticMemories(count: memories)

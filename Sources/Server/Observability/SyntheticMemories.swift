@@ -1,5 +1,5 @@
-/// Memories and questions for measurements, as many as wanted: texts whose words are as unequal as those of a language, and
-/// vectors in clusters.
+/// Memories and questions for measurements, as many as wanted: texts whose words are as unequal as those of a language,
+/// and vectors in clusters.
 ///
 /// The same number always gives the same memory. The data is for timing only and says nothing about recall quality.
 import RaftCore
@@ -29,7 +29,7 @@ struct SyntheticMemories: Sendable {
     func id(_ number: Int) -> String { "id-\(number)" }
     func namespace(_ number: Int) -> String { "space-\(number % Self.namespaces)" }
 
-    /// A store with its vector.
+    /// Returns the command that stores memory `number` with its vector.
     func envelope(_ number: Int) -> CommandEnvelope {
         let words = words(number)
         let command = StoreCommand(
@@ -90,7 +90,7 @@ struct SyntheticMemories: Sendable {
 }
 
 extension SplitMix64 {
-    /// 0 to 1.
+    /// Returns a random number in 0..<1.
     fileprivate mutating func unit() -> Double { Double(next() >> 11) / Double(1 << 53) }
 
     /// Nearly normal: the sum of the four quarters of a word.
