@@ -1,7 +1,7 @@
 /// A client of a whole cluster: asks one node and goes to the next by itself.
 ///
-/// Owns: one connection per endpoint, the endpoint that worked last, and the rules of fail-over. Must never: repeat a
-/// write without an idempotency key, or report success for anything but a node's answer.
+/// The client keeps one connection per endpoint and remembers which endpoint worked last. It never repeats a write that
+/// has no idempotency key, because the write could take effect twice.
 import NIOCore
 import NIOPosix
 
@@ -43,8 +43,8 @@ public actor MemoryClient {
 
     /// Sends until a node answers with anything but 503, through all endpoints, in rounds, until the call's time is up.
     ///
-    /// A timeout or a lost connection leaves open whether the node acted; repeating is safe because reads change nothing
-    /// that matters and writes carry an idempotency key.
+    /// A timeout or a lost connection leaves open whether the node acted; repeating is safe because reads change
+    /// nothing that matters and writes carry an idempotency key.
     /// - Parameter first: index of the endpoint to begin with; nil begins with the one that worked last.
     public func send(_ request: APIRequest, first: Int? = nil) async throws(ClientError) -> Answer {
         precondition(

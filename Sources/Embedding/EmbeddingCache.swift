@@ -2,8 +2,8 @@ import Synchronization
 
 /// Remembers the vectors of texts that were embedded lately, by the SHA-256 of the text.
 ///
-/// Owns: at most `capacity` vectors (1.6 KB each). Must never: keep a text; hold its lock while a vector is computed; serve
-/// two models (one cache belongs to one embedder).
+/// The cache holds at most `capacity` vectors (1.6 KB each) and no texts. Its lock is not held while a vector is
+/// computed. The key does not name the model, so each embedder needs its own cache.
 public final class EmbeddingCache: Sendable {
     public struct Statistics: Hashable, Sendable {
         public var hits = 0
@@ -16,8 +16,8 @@ public final class EmbeddingCache: Sendable {
     private struct Slot {
         var key: ContentHash
         var vector: [Float]
-        /// Set by every hit, cleared when the hand passes: a second chance (the CLOCK algorithm, nearly LRU without moving
-        /// anything on a hit).
+        /// Set by every hit, cleared when the hand passes: a second chance (the CLOCK algorithm, nearly LRU without
+        /// moving anything on a hit).
         var used = false
     }
 
@@ -45,8 +45,8 @@ public final class EmbeddingCache: Sendable {
         }
     }
 
-    /// The vector of `text`, computed by `embed` when it is not known. Two callers that miss the same text at the same time
-    /// both compute it: waiting for each other would cost more than it saves.
+    /// The vector of `text`, computed by `embed` when it is not known. Two callers that miss the same text at the same
+    /// time both compute it: waiting for each other would cost more than it saves.
     public func vector(of text: String, orElse embed: (String) -> [Float]) -> [Float] {
         // Without a hash function there is no cache; the vector comes all the same.
         guard capacity > 0, let key = ContentHash(of: text) else { return embed(text) }

@@ -1,7 +1,7 @@
-/// Turns texts into unit vectors with all-MiniLM-L6-v2. The only door to this module besides the cache.
+/// Turns texts into unit vectors with all-MiniLM-L6-v2. This and the cache are the module's entry points.
 ///
-/// Owns: model, vocabulary and scratch memory. Must never: start a thread (a call computes on the thread of its caller,
-/// so it is the caller who limits threads), or give vectors of different models the same tag.
+/// A call computes on its caller's thread and starts no other, so the caller controls parallelism. Different models
+/// must have different tags, because their vectors cannot be compared.
 
 public final class TextEmbedder: Sendable {
     /// Floats per vector.
@@ -16,9 +16,9 @@ public final class TextEmbedder: Sendable {
 
     /// Name and content of the model: vectors may be compared when their tags are equal.
     ///
-    /// The digits come from the SHA-256 of the whole file, computed at every start. Size and header would be cheaper, but
-    /// a model trained further has the same size and the same header, and its vectors mean something else. Hashing costs
-    /// 0.1 s, once per process. The vocabulary needs no digits of its own because only one is accepted.
+    /// The digits come from the SHA-256 of the whole file, computed at every start. Size and header would be cheaper,
+    /// but a model trained further has the same size and the same header, and its vectors mean something else. Hashing
+    /// costs 0.1 s, once per process. The vocabulary needs no digits of its own because only one is accepted.
     public let modelTag: String
 
     /// The instruction set in use, for the log: "AVX-512", "AVX2", "NEON" or "portable".
@@ -57,8 +57,8 @@ public final class TextEmbedder: Sendable {
         }
     }
 
-    /// The same vectors as one by one, bit for bit, in the same order. Short texts share passes, which spares reading the
-    /// weights once per text: several times faster for texts of a few words.
+    /// The same vectors as one by one, bit for bit, in the same order. Short texts share passes, which spares reading
+    /// the weights once per text: several times faster for texts of a few words.
     public func embed(_ texts: [String]) -> [[Float]] {
         var vectors: [[Float]] = []
         vectors.reserveCapacity(texts.count)
@@ -81,7 +81,7 @@ public final class TextEmbedder: Sendable {
         return vectors
     }
 
-    /// For the tests.
+    /// Exposes the token ids to tests.
     func ids(of text: String) -> [Int32] { pieces.ids(of: text) }
 
     private static func vector(at start: UnsafePointer<Float>) -> [Float] {

@@ -1,7 +1,6 @@
-/// A file that somebody wants to have imported, and what it is.
+/// Detects whether a file to import is a database or an export, and in which encoding it was saved.
 ///
-/// Owns: telling a database from an export from neither, in whatever encoding it was saved. Must never: change the
-/// file, or leave anything beside it.
+/// The file belongs to the user, so it is never changed and nothing is left beside it.
 import Foundation
 import Intake
 import Operations
@@ -9,7 +8,7 @@ import Operations
 enum ImportFile {
     private static let databaseMark = Array("SQLite format 3\0".utf8)
 
-    /// gzip, zip, xz, zstd, bzip2.
+    /// The magic bytes of gzip, zip, xz, zstd and bzip2.
     private static let packedMarks: [[UInt8]] = [
         [0x1F, 0x8B], Array("PK\u{3}\u{4}".utf8), [0xFD, 0x37, 0x7A], [0x28, 0xB5, 0x2F, 0xFD], Array("BZh".utf8),
     ]
@@ -47,7 +46,7 @@ enum ImportFile {
         return try JSONImportSource(text, path: path)
     }
 
-    /// Of the first line that is no UTF-8, from 1; nil when all of them are.
+    /// Returns the number of the first line that is not UTF-8, counted from 1, or nil if all lines are valid.
     private static func lineOfForeignByte(_ text: [UInt8]) -> Int? {
         guard String(validating: text, as: UTF8.self) == nil else { return nil }
         let lines = text.split(separator: 0x0A, omittingEmptySubsequences: false)
@@ -61,13 +60,13 @@ extension DatabaseImportSource {
     /// A database in WAL mode wants two files beside it. Where they cannot be made, as in a directory that is
     /// read-only, it is read as one that nobody changes; with rows in its write-ahead file, from a copy.
     struct Place {
-        /// For `sqlite3_open_v2` with `SQLITE_OPEN_URI`.
+        /// The URI to pass to `sqlite3_open_v2` with `SQLITE_OPEN_URI`.
         var address: String
-        /// To be removed at the end.
+        /// The path of a temporary copy, which has to be removed afterwards.
         var copy: String?
 
         init(_ path: String, query: String = "", copy: String? = nil) {
-            // Of a path a URI understands all but these three.
+            // Only these three characters of a path have to be escaped in SQLite's URIs.
             let escaped = path.replacing("%", with: "%25").replacing("?", with: "%3f").replacing("#", with: "%23")
             address = "file:\(escaped)\(query)"
             self.copy = copy

@@ -1,7 +1,6 @@
 /// The words of a written time, read from left to right.
 ///
-/// Owns: the grammar: which word is the day, the clock, the offset. Must never: guess which number is the month: either the
-/// year stands first, or the month has its name.
+/// The parser never guesses which number is the month: either the year comes first, or the month is given by name.
 
 struct TimeWords {
     private let bytes: [UInt8]
@@ -152,13 +151,13 @@ struct TimeWords {
                 nanoseconds = digits
             }
         }
-        // As a leap second is written.
+        // Second 60 is allowed, because that is how a leap second is written.
         guard hour <= 23, minute <= 59, second <= 60, digitsAhead == 0 else { return false }
         clock = CalendarTime.Clock(seconds: hour * 3_600 + minute * 60 + second, nanoseconds: nanoseconds)
         return true
     }
 
-    /// `+01:00`, `+0100`, `+01`.
+    /// Reads an offset such as `+01:00`, `+0100` or `+01`.
     private mutating func takeOffset() -> Bool {
         guard offsetSeconds == nil || hasOffsetName else { return false }
         let sign: Int64 = take("-") ? -1 : 1

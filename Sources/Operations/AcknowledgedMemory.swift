@@ -1,6 +1,6 @@
 /// A write that a node said is done: from then on it may never be missing.
 ///
-/// Owns: what is needed to check that later, and to send the same request again.
+/// The record holds what is needed to check that later, and to send the same request again.
 import Client
 
 public struct AcknowledgedMemory: Hashable, Sendable {
@@ -9,8 +9,8 @@ public struct AcknowledgedMemory: Hashable, Sendable {
     public var title: String
     public var content: String
     public var idempotencyKey: String
-    /// The row's version at the acknowledgement, when the node named it. It moves only when the row is written again, so
-    /// a write that was applied twice shows here.
+    /// The row's version at the acknowledgement, when the node named it. It moves only when the row is written again,
+    /// so a write that was applied twice shows here.
     public var entityTag: String?
     /// The node that acknowledged.
     public var endpoint: Endpoint

@@ -1,6 +1,6 @@
 /// What was written and not encrypted yet, each with the promise of whoever wrote it.
 ///
-/// Owns: that every promise given to it is handed on or failed, once.
+/// Each promise is handed on or failed exactly once, so that no writer waits forever.
 import NIOCore
 
 struct WaitingWrites {
@@ -15,10 +15,10 @@ struct WaitingWrites {
 
     mutating func append(_ write: Write) { queue.append(write) }
 
-    /// All that is here may leave.
+    /// Marks all queued writes as flushed.
     mutating func flush() { queue.mark() }
 
-    /// The next that may leave.
+    /// Removes and returns the next flushed write.
     mutating func next() -> Write? {
         if let write = interrupted {
             interrupted = nil

@@ -1,7 +1,7 @@
 /// Walks through the graph: from somewhere to the nodes nearest to a query.
 ///
-/// Owns: nothing; it borrows storage and scratch for one walk. Must never: touch a slot at or beyond `limit`, the
-/// number of linked slots that was acquired before the walk began: what lies below was complete by then.
+/// A walk borrows its storage and scratch memory. It must not touch a slot at or beyond `limit`, the number of linked
+/// slots acquired before it began, because only the slots below are known to be complete.
 import CVectorKernels
 
 struct GraphWalk {
@@ -19,7 +19,7 @@ struct GraphWalk {
         return result
     }
 
-    /// From the entry down to just above `layer`, each time to the node that no neighbour betters.
+    /// Descends greedily from the entry to just above `layer`, ending each layer at a node with no nearer neighbour.
     func descend(from entry: GraphEntry, to layer: Int) -> Candidate {
         var nearest = Candidate(score: score(entry.slot), slot: entry.slot)
         guard entry.level > layer else { return nearest }

@@ -1,8 +1,8 @@
 /// A range of addresses that memory grows into without ever moving.
 ///
 /// All addresses are reserved at the start, which costs none of the machine's memory; pages become usable a chunk at a
-/// time. So a pointer into the range stays good while other threads grow it.
-/// Owns: the mapping, given back at deinit. Must never: be read beyond `usableBytes`.
+/// time. So a pointer into the range stays good while other threads grow it. Only the first `usableBytes` may be
+/// accessed. The mapping is released at deinit.
 #if canImport(Glibc)
 import Glibc
 #elseif canImport(Musl)
@@ -15,7 +15,7 @@ final class ReservedMemory: @unchecked Sendable {
     // Sendable: `base` and `reservedBytes` never change. `usableBytes` is read and written by `grow` and `map` alone,
     // which the owner of the index's registry lock (or, for the upper links, of its linker lock) calls.
 
-    /// Also the size of a large page, which spares walks most of their address translations.
+    /// A chunk is the size of a huge page, which spares walks most of their address translations.
     static let chunkBytes = 2 << 20
 
     let base: UnsafeMutableRawPointer

@@ -1,6 +1,6 @@
 /// What was appended after a search began.
 ///
-/// Owns: the last look before a search returns. Must never: let a key be missed because its vector was replaced meanwhile:
+/// A search looks at these slots just before it returns. Otherwise it could miss a key whose vector was replaced:
 ///
 /// 1. A search begins; it will look at the slots below `first`.
 /// 2. The vector of a key is replaced: slot `first` is published, then the old slot is marked removed.
@@ -37,7 +37,7 @@ extension VectorIndex {
             next = last
             last = count.load(ordering: .acquiring)
         }
-        // Of a key that is there twice, the later slot.
+        // If a key is there twice, its later slot wins.
         var latest: [Int64: Int] = [:]
         for match in matches { latest[match.key] = max(latest[match.key] ?? 0, match.slot) }
         matches.removeAll { latest[$0.key] != $0.slot }

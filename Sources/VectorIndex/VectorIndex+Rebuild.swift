@@ -1,6 +1,6 @@
 /// Getting rid of removed vectors: a compact copy is made while this index goes on serving.
 ///
-/// Owns: the copy until it is handed over. Must never: make this index wait, or lose what changed meanwhile.
+/// Copying does not block this index. What changes in the meantime is carried over before the copy takes its place.
 import CVectorKernels
 import Synchronization
 
@@ -10,7 +10,7 @@ public struct VectorIndexRebuild: Sendable {
     let source: VectorIndex
     /// Slots of the source that the copy knows about.
     var copied: Int
-    /// By slot of the copy: the slot of the source that it was taken from.
+    /// Maps each slot of the copy to the slot of the source that it was taken from.
     var sources: [UInt32] = []
 
     public struct Finished: Sendable {
@@ -67,8 +67,8 @@ extension VectorIndexRebuild {
         }
     }
 
-    /// Brings the copy up to what the source holds now, in a few milliseconds a million slots. While it runs, nothing may
-    /// be appended to or removed from the source. Slots differ from the source's: bitmaps are to be made anew.
+    /// Brings the copy up to what the source holds now, in a few milliseconds a million slots. While it runs, nothing
+    /// may be appended to or removed from the source. Slots differ from the source's: bitmaps are to be made anew.
     public consuming func finish() throws(VectorIndexError) -> Finished {
         let firstNewSlot = index.slotCount
         try copySlots(below: source.slotCount)

@@ -1,6 +1,6 @@
 /// What an index is made with, and what it says about itself.
 ///
-/// Owns: the bounds of every parameter. Must never: let a value through that arithmetic elsewhere could overflow on.
+/// Every parameter is bounded here, so that arithmetic elsewhere cannot overflow.
 
 public struct VectorIndexParameters: Sendable, Equatable {
     public static let dimensionMax = 4_096
@@ -63,9 +63,9 @@ public struct MemoryReport: Sendable, Equatable {
     public var slots: Int
     /// One byte per component: what walks and scans read.
     public var codes: Int
-    /// Layer 0.
+    /// The bytes of the links in layer 0.
     public var links: Int
-    /// The layers above.
+    /// The bytes of the links in the upper layers.
     public var upperLinks: Int
     /// Single precision: what results are ranked by. After a load these are pages of the file, which the system can
     /// drop.
@@ -75,6 +75,6 @@ public struct MemoryReport: Sendable, Equatable {
 
     public var total: Int { codes + links + upperLinks + vectors + keys }
     public var perVector: Double { slots == 0 ? 0 : Double(total) / Double(slots) }
-    /// Without the single-precision vectors.
+    /// The bytes per vector without the single-precision floats, which a walk does not read.
     public var walkedPerVector: Double { slots == 0 ? 0 : Double(total - vectors) / Double(slots) }
 }

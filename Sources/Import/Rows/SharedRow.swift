@@ -1,7 +1,6 @@
 /// A memory on its way between this cluster and a store of v0.6.3, in the form that both read.
 ///
-/// Owns: what makes two rows the same memory, and two copies the same version. Must never: judge whether a row is valid;
-/// whoever takes it in does.
+/// This type defines when two rows are the same memory and the same version. Validation is left to the receiver.
 import JSON
 
 struct SharedRow: Sendable {
@@ -76,7 +75,8 @@ struct SharedRow: Sendable {
     }
 }
 
-/// 64 bits that are the same for the same texts in every process (Fowler–Noll–Vo, and a last stir so that all bits count).
+/// 64 bits that are the same for the same texts in every process (Fowler–Noll–Vo, and a last stir so that all bits
+/// count).
 struct Fingerprint {
     private var state: UInt64 = 0xCBF2_9CE4_8422_2325
 

@@ -1,7 +1,6 @@
 /// Texts that resemble each other: a small vocabulary by topics, and in each text one word that stands nowhere else.
 ///
-/// Owns: the words. Must never: give two texts the same word of their own; what a recall has to find, and what it must not
-/// find any more, is told apart by it.
+/// That word must be unique, because it is how the drill tells what a recall has to find from what it must not.
 
 /// What a memory says.
 struct FreshnessText: Hashable, Sendable {
@@ -22,7 +21,7 @@ struct FreshnessTexts: Sendable {
         static let common = 4
         static let title = 2
     }
-    /// Of a hundred contents, so many are one of the last few but for a word.
+    /// The percentage of contents that repeat a recent one except for one word.
     private static let copies = 30
     private static let lately = 8
 
@@ -111,7 +110,7 @@ public struct VariedText: Sendable {
     /// What a node embeds of a memory that says this.
     public let whole: String
 
-    /// - Parameter number: of which each text has its own.
+    /// - Parameter number: a number that no other text has.
     public init(_ number: Int, seed: UInt64) {
         // Not by the generator's own step, or neighbours would have the same words.
         var random = SeededGenerator(seed: seed ^ UInt64(truncatingIfNeeded: number) &* 0xd134_2543_de82_ef95)
@@ -124,7 +123,7 @@ public struct VariedText: Sendable {
 }
 
 extension SeededGenerator {
-    /// 0 ..< count.
+    /// Returns a random number in `0..<count`.
     mutating func below(_ count: Int) -> Int { Int(next() % UInt64(count)) }
 
     /// True in so many of a hundred draws.

@@ -1,8 +1,7 @@
 /// Changes of membership and of leadership, asked of one node and carried out by the cluster.
 ///
-/// Owns: the steps (see everything committed, check, propose, watch until it is finished), the retries of what was
-/// refused before anything was written, and the words for every refusal. Must never: propose again what may have been
-/// appended, or call a change finished that is not committed.
+/// A change has four steps: catch up with what is committed, check the request, propose it, and wait until it is
+/// committed. A proposal is retried only if it was refused before any append; otherwise it could take effect twice.
 import Raft
 
 struct MembershipService: ClusterService {
@@ -10,7 +9,7 @@ struct MembershipService: ClusterService {
     let clusterName: String
     let nodeID: UInt64
 
-    /// For the first step to be committed. A healthy cluster takes a few round trips; an election may come between.
+    /// How long the first step may take to commit. It needs a few round trips, but an election may come between.
     private static let decisionMilliseconds: UInt64 = 10_000
     /// What was refused because of the moment (an election, another change) is asked again for so long.
     private static let retryMilliseconds: UInt64 = 5_000
