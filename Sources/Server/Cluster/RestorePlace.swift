@@ -131,9 +131,11 @@ final class RestorePlace {
         return path
     }
 
+    /// Foundation's `deletingLastPathComponent` traps on a relative name of one character.
     static func parent(of path: String) -> String {
-        let parent = (path as NSString).deletingLastPathComponent
-        return parent.isEmpty ? "." : parent
+        let bytes = trimmed(path).utf8
+        guard let slash = bytes.lastIndex(of: UInt8(ascii: "/")) else { return "." }
+        return trimmed(String(decoding: bytes[...slash], as: UTF8.self))
     }
 
     private static func lock(_ work: String, target: String) throws -> Int32 {

@@ -24,7 +24,7 @@ public enum SetAsideCheck {
         guard !isMountPoint(directory) else {
             throw Problem(description: "\(path) is a mount point, which cannot be renamed. \(wayOut)")
         }
-        let parent = (directory as NSString).deletingLastPathComponent
+        let parent = RestorePlace.parent(of: directory)
         guard access(parent, W_OK | X_OK) == 0 else {
             throw Problem(
                 description: "\(path) cannot be renamed: \(parent): \(String(cString: strerror(errno))). \(wayOut)")
