@@ -1,12 +1,17 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// Floors point downward only: mneme → Server, Operations → Raft, StateMachine, Client → RaftCore, JSON → C targets.
+// Imports point downward only; docs/architecture.md shows the floors.
 // RaftCore is a target of its own so that the compiler keeps it pure: it can import nothing that does I/O.
 
 /// `MNEME_MUTANTS=1` compiles in the points of `Sources/Failpoint` and the commands that choose an injected bug.
 /// `scripts/mutants build` sets it for its patched copy of the tree; the tree itself has no bugs to choose from.
 let mutants: [SwiftSetting] = Context.environment["MNEME_MUTANTS"] == nil ? [] : [.define("MUTANTS")]
+
+let nioCore = Target.Dependency.product(name: "NIOCore", package: "swift-nio")
+let nioPosix = Target.Dependency.product(name: "NIOPosix", package: "swift-nio")
+let nioHTTP = Target.Dependency.product(name: "NIOHTTP1", package: "swift-nio")
+let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
 
 let package = Package(
     name: "mneme",
@@ -18,11 +23,8 @@ let package = Package(
     ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-nio", exact: "2.101.2"),
-        .package(url: "https://github.com/apple/swift-nio-extras", exact: "1.35.2"),
-        .package(url: "https://github.com/hummingbird-project/hummingbird", exact: "2.28.1", traits: []),
         .package(url: "https://github.com/apple/swift-argument-parser", exact: "1.8.2"),
         .package(url: "https://github.com/apple/swift-log", exact: "1.16.2"),
-        .package(url: "https://github.com/apple/swift-http-types", exact: "1.8.0"),
     ],
     targets: [
         // Floor 1: C, one reason each.
@@ -51,7 +53,7 @@ let package = Package(
         .target(
             name: "RaftTCP",
             dependencies: [
-                "Raft", "RaftCore", "CChecksum",
+                "Raft", "RaftCore", "CChecksum", "Intake",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "Logging", package: "swift-log"),
@@ -67,9 +69,7 @@ let package = Package(
         // One HTTP connection, for clients and for nodes that speak to other stores.
         .target(
             name: "Exchange",
-            dependencies: [
-                .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOPosix", package: "swift-nio"),
-            ]),
+            dependencies: ["TLS", nioCore, nioPosix]),
         .target(
             name: "Client",
             dependencies: [
@@ -84,32 +84,43 @@ let package = Package(
             dependencies: ["Raft", "StateMachine"]),
 
         // Floor 3: what faces people and programs.
+        .target(name: "HTTP", dependencies: ["Intake", "TLS", nioCore, nioHTTP, nioPosix, logging]),
+        // The one way into the cluster, and the one set of operations on top of it.
+        .target(name: "Service", dependencies: ["RaftCore", "StateMachine"]),
+        .target(name: "Operations", dependencies: ["Service", "StateMachine", "Embedding", "JSON", nioPosix, logging]),
+        // How v0.6.3 writes its requests, rows and errors.
+        .target(name: "Forms", dependencies: ["HTTP", "JSON", "Operations"]),
+        .target(name: "API", dependencies: ["Forms", "HTTP", "JSON", "Operations"]),
+        // What the leader tells others.
+        .target(
+            name: "Federation",
+            dependencies: ["Exchange", "Forms", "JSON", "Operations", "Raft", "TLS", nioCore, logging]),
+        .target(
+            name: "Webhooks",
+            dependencies: ["Exchange", "JSON", "Operations", "Raft", "TLS", nioCore, nioPosix, logging]),
+        // One running node, put together from all of the above.
         .target(
             name: "Server",
             dependencies: [
-                "Raft", "RaftCore", "RaftTCP", "StateMachine", "StoreMachine", "Embedding", "Exchange", "Intake",
-                "JSON", "TLS",
-                .product(name: "HummingbirdCore", package: "hummingbird"),
-                .product(name: "HTTPTypes", package: "swift-http-types"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOHTTPTypes", package: "swift-nio-extras"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "Logging", package: "swift-log"),
+                "API", "Federation", "HTTP", "Operations", "Webhooks", "Raft", "RaftTCP", "StoreMachine", "Embedding",
+                "TLS", nioCore, nioPosix, logging,
             ]),
+        // What `mneme measure`, `load`, `drill` and `demo` run. No node uses any of it.
+        .target(name: "Measurements", dependencies: ["StateMachine", "RaftCore"]),
+        .target(name: "Drills", dependencies: ["ClusterTools", "Client", "JSON", nioCore, nioPosix]),
         .target(
-            name: "Operations",
+            name: "ClusterTools",
             dependencies: [
                 "Client", "Intake", "JSON",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
             ]),
 
-        // Knows the files and nodes of another product, which Operations must not: it knows the public API only.
+        // Knows the files and nodes of another product, which ClusterTools must not: it knows the public API only.
         .target(
             name: "Import",
             dependencies: [
-                "Operations", "Client", "Intake", "JSON", "CSQLite", "TLS",
+                "ClusterTools", "Client", "Intake", "JSON", "CSQLite", "TLS",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
             ]),
@@ -129,7 +140,7 @@ let package = Package(
         .target(
             name: "Harness",
             dependencies: [
-                "Client", "Operations", "JSON", "Judges", "Report", "ShimState", "PowerLoss",
+                "Client", "ClusterTools", "Drills", "JSON", "Judges", "Report", "ShimState", "PowerLoss",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -138,7 +149,7 @@ let package = Package(
         .executableTarget(
             name: "mneme-jepsen",
             dependencies: [
-                "Harness", "Judges", "Operations", .product(name: "ArgumentParser", package: "swift-argument-parser"),
+                "Harness", "Judges", "ClusterTools", .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             path: "jepsen-like/mneme-jepsen"),
         // A node of another product as its protocol describes it: knows nothing of ours but JSON.
@@ -174,7 +185,8 @@ let package = Package(
         .executableTarget(
             name: "mneme",
             dependencies: [
-                "Server", "Operations", "Import", "Client", "Intake", "Raft", "RaftCore", "StateMachine", "Failpoint",
+                "Server", "ClusterTools", "Drills", "Measurements", "Import", "Client", "Intake", "Raft", "RaftCore",
+                "StateMachine", "Failpoint",
                 "JSON",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
@@ -196,7 +208,7 @@ let package = Package(
 
         // Hostile input: a library for the tests, a command for the millions.
         .target(
-            name: "Fuzzers", dependencies: ["Server", "StateMachine", "StoreSimulation", "Raft", "JSON"],
+            name: "Fuzzers", dependencies: ["API", "StateMachine", "StoreSimulation", "Raft", "JSON"],
             path: "jepsen-like/Fuzzers"),
         .executableTarget(
             name: "mneme-fuzz",
@@ -207,7 +219,7 @@ let package = Package(
         .executableTarget(
             name: "mneme-eval",
             dependencies: [
-                "Client", "JSON", "Operations", .product(name: "ArgumentParser", package: "swift-argument-parser"),
+                "Client", "JSON", "ClusterTools", .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             path: "bench/eval"),
         // The vector index alone, for the comparison with other libraries.
@@ -258,8 +270,8 @@ let package = Package(
         .testTarget(
             name: "ServerTests",
             dependencies: [
-                "Server", "StateMachine", "Raft", "RaftCore", "Client", "Exchange", "Operations", "Harness", "JSON",
-                "TLS",
+                "Server", "StateMachine", "Raft", "RaftCore", "Client", "Exchange", "ClusterTools", "Harness", "JSON",
+                "TLS", "Drills",
                 "TestCertificates",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
@@ -269,7 +281,7 @@ let package = Package(
         .testTarget(
             name: "EndToEndTests",
             dependencies: [
-                "mneme", "Client", "Operations", "Import", "Harness", "JSON", "CSQLite", "TestCertificates",
+                "mneme", "Client", "ClusterTools", "Import", "Harness", "JSON", "CSQLite", "TestCertificates",
                 "FormerPeer", "ShimState",
             ]),
     ],

@@ -30,6 +30,10 @@ function codeOf(text,    result, place) {
     return text
 }
 
+function wall(rooms, modules, message) {
+    if (index(code, "import ") && file ~ ("^(Sources|jepsen-like)/(" rooms ")/") && code ~ ("import (" modules ")$")) report("room", FNR, message)
+}
+
 function commented(text) { return text ~ /\/\// || previous ~ /^[ \t]*\/\// }
 
 function endFile() {
@@ -59,7 +63,7 @@ FNR == 1 {
     # Imports may stand above the opening comment.
     if (!headSeen && raw !~ /^(@[A-Za-z_]+ )?import |^$/) {
         headSeen = 1
-        if (raw !~ /^\/\//) report("file-comment", FNR, "a file opens with a comment: what it owns and what it must never do")
+        if (raw !~ /^\/\//) report("file-comment", FNR, "a file opens with a comment that says what it is for")
     }
     if (inHead && raw !~ /^\/\//) inHead = 0
     if (inHead && raw ~ /Longer than 400 lines because/) excused = 1
@@ -94,12 +98,22 @@ FNR == 1 {
     if ((isCore || isApply) && code ~ /(\.random\(|\.shuffled?\(|\.randomElement\()/ && code !~ /using:/)
         report("impure", FNR, "randomness comes from an injected generator here")
 
-    if (file ~ /^Sources\/Raft\// && code ~ /import (StateMachine|Server|Client|Operations|CSQLite|JSON|Hummingbird)/)
-        report("room", FNR, "consensus knows entries as bytes only")
-    if (file ~ /^Sources\/StateMachine\// && code ~ /import (Raft|RaftCore|RaftTCP|Server|Client|Operations|NIO|Hummingbird)/)
-        report("room", FNR, "the store knows neither consensus nor network")
-    if (file ~ /^Sources\/(Client|Operations)\// && code ~ /import (Raft|RaftCore|RaftTCP|Server|StateMachine|CSQLite)$/)
-        report("room", FNR, "a client knows the public API only")
+    # SwiftPM lets a target import whatever happens to be built, so the walls of docs/architecture.md are held here.
+    wall("Raft", "StateMachine|Service|Operations|Server|Client|HTTP|CSQLite|JSON", "consensus knows entries as bytes only")
+    wall("StateMachine", "Raft.*|Service|Operations|Server|Client|HTTP|NIO.*|Embedding", "the store knows neither consensus, network nor models")
+    wall("Client|ClusterTools|Drills", "Raft.*|Service|Operations|API|Server|StateMachine|CSQLite", "a client knows the public API only")
+    wall("Import", "Raft.*|Service|Operations|API|Server|StateMachine", "a client knows the public API only")
+    wall("HTTP|Exchange|TLS", "Raft.*|StateMachine|Service|Operations|Forms|API|Server|JSON", "a connection does not know what is said on it")
+    wall("Service|Operations", "Raft|RaftTCP|CSQLite|HTTP|NIOHTTP1|Forms|API|Server", "operations know no surface and no log")
+    wall("API|Forms", "Raft.*|StateMachine|Service|CSQLite|NIO.*|Server|Federation|Webhooks", "a surface knows operations only")
+    wall("Federation|Webhooks", "RaftTCP|CSQLite|API|Server", "whoever tells others goes through the service")
+    wall("VectorIndex|Embedding", "Raft.*|StateMachine|CSQLite", "vectors know no rows")
+    wall("StoreMachine|Simulator|Raft/Node|Raft/Log|Judges|Report", "NIO.*|RaftTCP|HTTP|Client|Server", "this runs without a network")
+    wall("Harness|Judges|Report|Intake", "Raft.*|StateMachine|Service|Operations|API|Server", "this knows no node from inside")
+    wall("FormerPeer", "Raft.*|StateMachine|Operations|Forms|HTTP|Exchange|Client|Intake", "the model shares only JSON with what it judges")
+    wall("Server", "Drills|Measurements|ClusterTools|Client", "a node uses none of the tools")
+    if (file ~ /^Sources\/(API|Forms)\// && code ~ /MemoryService|MemoryStore|StoreReader|CommandEnvelope/)
+        report("room", FNR, "a surface reaches the store through an operation")
 
     # Length of functions: from the line of the opening brace to the line of the closing one.
     if (code ~ /(^|[ \t])(func [^ ]|init[?]?[<(]|deinit([ \t]|$))/ && code !~ /(self|super)\.init/ && code !~ /[.=][ \t]*init\(/) {

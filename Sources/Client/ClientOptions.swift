@@ -31,6 +31,6 @@ public struct ClientOptions: Hashable, Sendable {
 }
 
 /// What a read asks for; sent as `X-Consistency`.
-public enum Consistency: String, Sendable, CaseIterable {
+public enum ReadLevel: String, Sendable, CaseIterable {
     case linearizable, lease, stale
 }

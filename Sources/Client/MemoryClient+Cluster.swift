@@ -11,7 +11,7 @@ extension MemoryClient {
     /// Who belongs to the cluster, as one node knows it; match and lag are the leader's to know.
     /// - Parameter fromLeader: asks the node that leads, when it is one of the endpoints.
     public func members(fromLeader: Bool = false, first: Int? = nil) async throws(ClientError) -> ClusterMembers {
-        let request = APIRequest(method: "GET", target: "/cluster/v1/members")
+        let request = ClientRequest(method: "GET", target: "/cluster/v1/members")
         let any = try clusterMembers(try await send(request, first: first))
         guard fromLeader, any.leaderID != nil, any.leaderID != any.nodeID else { return any }
         for index in endpoints.indices {
@@ -105,7 +105,7 @@ extension MemoryClient {
     private func sendUnkeyed(
         _ method: String, _ target: String, _ body: JSONObject, _ waitMilliseconds: Int64, _ first: Int?
     ) async throws(ClientError) -> Answer {
-        let request = APIRequest(method: method, target: target, body: JSONValue.object(body).encoded())
+        let request = ClientRequest(method: method, target: target, body: JSONValue.object(body).encoded())
         let clock = ContinuousClock()
         let deadline = clock.now + .milliseconds(options.callTimeoutMilliseconds)
         while true {

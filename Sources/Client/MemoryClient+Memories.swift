@@ -88,7 +88,7 @@ extension MemoryClient {
     public func store(_ request: StoreRequest, first: Int? = nil) async throws(ClientError) -> StoreResult {
         let key = request.idempotencyKey ?? IdempotencyKey.random()
         let answer = try await send(
-            APIRequest(
+            ClientRequest(
                 method: "POST", target: "/api/v1/memories", body: JSONValue.object(request.body).encoded(),
                 idempotencyKey: key),
             first: first)
@@ -107,7 +107,7 @@ extension MemoryClient {
     /// - Parameter id: a whole id or a prefix of exactly one.
     /// - Returns: nil when there is no such memory.
     public func memory(
-        id: String, consistency: Consistency = .linearizable, first: Int? = nil
+        id: String, consistency: ReadLevel = .linearizable, first: Int? = nil
     ) async throws(ClientError) -> MemoryWithLinks? {
         let target = "/api/v1/memories/" + QueryString.percentEncoded(id)
         return try memory(from: try await send(read(target, consistency), first: first))
@@ -127,7 +127,7 @@ extension MemoryClient {
     }
 
     public func list(
-        _ filter: MemoryFilter, consistency: Consistency = .linearizable, first: Int? = nil
+        _ filter: MemoryFilter, consistency: ReadLevel = .linearizable, first: Int? = nil
     ) async throws(ClientError) -> MemoryPage {
         var query = QueryString()
         filter.add(to: &query)
@@ -136,7 +136,7 @@ extension MemoryClient {
     }
 
     public func search(
-        _ text: String, _ filter: MemoryFilter, consistency: Consistency = .linearizable
+        _ text: String, _ filter: MemoryFilter, consistency: ReadLevel = .linearizable
     ) async throws(ClientError) -> MemoryPage {
         var query = QueryString()
         query.add("q", text)
@@ -147,7 +147,7 @@ extension MemoryClient {
     /// - Parameter budgetTokens: upper bound of the sum of the memories' estimated tokens.
     public func recall(
         _ context: String, _ filter: MemoryFilter, budgetTokens: Int? = nil, manner: RecallManner = RecallManner(),
-        consistency: Consistency = .linearizable, first: Int? = nil
+        consistency: ReadLevel = .linearizable, first: Int? = nil
     ) async throws(ClientError) -> MemoryPage {
         var query = QueryString()
         query.add("context", context)
@@ -160,7 +160,7 @@ extension MemoryClient {
 
     public func delete(id: String, idempotencyKey: String? = nil) async throws(ClientError) -> DeleteResult {
         let answer = try await send(
-            APIRequest(
+            ClientRequest(
                 method: "DELETE", target: "/api/v1/memories/" + QueryString.percentEncoded(id),
                 idempotencyKey: idempotencyKey ?? IdempotencyKey.random()))
         if answer.response.status == 404 { return .notFound }
@@ -173,17 +173,17 @@ extension MemoryClient {
         of index: Int, timeoutMilliseconds: Int64 = 2000
     ) async throws(ClientError) -> NodeReport {
         let answer = try await sendOnce(
-            APIRequest(method: "GET", target: "/cluster/v1/status"), to: index,
+            ClientRequest(method: "GET", target: "/cluster/v1/status"), to: index,
             timeoutMilliseconds: timeoutMilliseconds)
         let (report, badField) = NodeReport.read(.object(try object(answer)))
         guard let report else { throw outOfContract(answer, "the status has no valid '\(badField)'") }
         return report
     }
 
-    private nonisolated func read(_ target: String, _ consistency: Consistency) -> APIRequest {
-        APIRequest(
+    private nonisolated func read(_ target: String, _ consistency: ReadLevel) -> ClientRequest {
+        ClientRequest(
             method: "GET", target: target,
-            headers: [APIRequest.Header("X-Consistency", consistency.rawValue)])
+            headers: [ClientRequest.Header("X-Consistency", consistency.rawValue)])
     }
 
     /// Reads the answer to a listing, whose rows are under `member`.

@@ -46,7 +46,7 @@ public actor MemoryClient {
     /// A timeout or a lost connection leaves open whether the node acted; repeating is safe because reads change
     /// nothing that matters and writes carry an idempotency key.
     /// - Parameter first: index of the endpoint to begin with; nil begins with the one that worked last.
-    public func send(_ request: APIRequest, first: Int? = nil) async throws(ClientError) -> Answer {
+    public func send(_ request: ClientRequest, first: Int? = nil) async throws(ClientError) -> Answer {
         precondition(
             request.method == "GET" || request.idempotencyKey != nil || request.target.hasPrefix("/api/v1/recall"),
             "a write without an idempotency key must not be retried")
@@ -92,7 +92,7 @@ public actor MemoryClient {
     /// Asks exactly one endpoint, once; any status is an answer.
     /// - Throws: `ClientError.allEndpointsFailed` with the one failure.
     public func sendOnce(
-        _ request: APIRequest, to index: Int, timeoutMilliseconds: Int64? = nil
+        _ request: ClientRequest, to index: Int, timeoutMilliseconds: Int64? = nil
     ) async throws(ClientError) -> Answer {
         let bytes = try encoded(request, for: endpoints[index])
         do throws(ExchangeError) {
@@ -112,7 +112,7 @@ public actor MemoryClient {
         case unsendable(ClientError)
     }
 
-    private func attempt(_ request: APIRequest, index: Int, timeoutMilliseconds: Int64) async -> Attempt {
+    private func attempt(_ request: ClientRequest, index: Int, timeoutMilliseconds: Int64) async -> Attempt {
         let bytes: ByteBuffer
         do throws(ClientError) {
             bytes = try encoded(request, for: endpoints[index])
@@ -132,10 +132,10 @@ public actor MemoryClient {
         }
     }
 
-    private func encoded(_ request: APIRequest, for endpoint: Endpoint) throws(ClientError) -> ByteBuffer {
+    private func encoded(_ request: ClientRequest, for endpoint: Endpoint) throws(ClientError) -> ByteBuffer {
         var request = request
-        if let agentID = options.agentID { request.headers.append(APIRequest.Header("X-Agent-Id", agentID)) }
-        if let apiKey = options.apiKey { request.headers.append(APIRequest.Header("X-API-Key", apiKey)) }
+        if let agentID = options.agentID { request.headers.append(ClientRequest.Header("X-Agent-Id", agentID)) }
+        if let apiKey = options.apiKey { request.headers.append(ClientRequest.Header("X-API-Key", apiKey)) }
         return try request.encoded(for: endpoint)
     }
 

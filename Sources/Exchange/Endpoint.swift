@@ -14,7 +14,7 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// What a client talks to when nobody says otherwise.
-    public static let standard = Endpoint(host: "127.0.0.1", port: 9077)
+    public static let `default` = Endpoint(host: "127.0.0.1", port: 9077)
 
     /// Host and port as they stand in a `Host` header.
     public var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }

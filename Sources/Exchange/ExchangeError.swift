@@ -5,6 +5,8 @@
 public enum ExchangeError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Nobody listens there, or the name does not resolve.
     case connectFailed(String)
+    /// A certificate does not do, or the other side speaks no TLS.
+    case tlsFailed(String)
     /// No complete answer within the time given, in milliseconds.
     case timedOut(afterMilliseconds: Int64)
     /// The connection ended first. `afterSending` is false when the request never left.
@@ -20,13 +22,14 @@ public enum ExchangeError: Error, Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .connectFailed, .queueFull: false
         case .closed(let afterSending): afterSending
-        case .timedOut, .malformed, .bodyTooLarge: true
+        case .timedOut, .malformed, .bodyTooLarge, .tlsFailed: true
         }
     }
 
     public var description: String {
         switch self {
         case .connectFailed(let reason): "cannot connect: \(reason)"
+        case .tlsFailed(let reason): reason
         case .timedOut(let milliseconds): "no answer within \(milliseconds) ms"
         case .closed(true): "the connection closed before the answer came"
         case .closed(false): "the connection closed before the request was sent"

@@ -3,6 +3,7 @@
 /// Owns: pairing answers with requests, and failing all of them when the connection ends. Must never: leave a request
 /// without an answer or a failure, or be touched off its event loop.
 import NIOCore
+import TLS
 
 final class ExchangeHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
@@ -26,6 +27,7 @@ final class ExchangeHandler: ChannelInboundHandler {
     init(limits: HTTPConnection.Limits) {
         queuedRequestsMax = limits.queuedRequestsMax
         parser = ResponseParser(bodyBytesMax: limits.responseBytesMax)
+        parser.readsBody = limits.readsBody
     }
 
     func handlerAdded(context: ChannelHandlerContext) { self.context = context }
@@ -37,8 +39,9 @@ final class ExchangeHandler: ChannelInboundHandler {
     /// Sends now, or when the requests before this one are answered. On the event loop only.
     func exchange(_ request: ByteBuffer, timeout: TimeAmount?, completion: @escaping Completion) {
         guard let context, context.channel.isActive, failure == nil else {
-            completion(.failure(.closed(afterSending: false)))
-            return
+            // The handshake may have failed before anybody asked.
+            if let failure, case .tlsFailed = failure { return completion(.failure(failure)) }
+            return completion(.failure(.closed(afterSending: false)))
         }
         guard waiting.count < queuedRequestsMax else {
             completion(.failure(.queueFull(requestsMax: queuedRequestsMax)))
@@ -102,7 +105,9 @@ final class ExchangeHandler: ChannelInboundHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        end(.closed(afterSending: true))
+        // Many servers hang up without the last word of TLS, which is no more than a connection that closed.
+        guard let error = error as? TLSError, error != .truncated else { return end(.closed(afterSending: true)) }
+        end(.tlsFailed("\(error)"))
     }
 
     /// Fails everything and closes.

@@ -3,6 +3,7 @@
 /// Owns: the channel. Must never: retry or choose endpoints; that is `MemoryClient`.
 import NIOCore
 import NIOPosix
+import TLS
 
 #if canImport(Glibc)
 import Glibc
@@ -18,6 +19,8 @@ public final class HTTPConnection: Sendable {
         public var queuedRequestsMax: Int
         /// Milliseconds for the TCP handshake.
         public var connectTimeoutMilliseconds: Int64
+        /// With false the head of an answer is all of it, and the connection ends there.
+        public var readsBody = true
         public init(
             responseBytesMax: Int = 64 * 1024 * 1024, queuedRequestsMax: Int = 1024,
             connectTimeoutMilliseconds: Int64 = 2000
@@ -27,6 +30,9 @@ public final class HTTPConnection: Sendable {
             self.connectTimeoutMilliseconds = connectTimeoutMilliseconds
         }
     }
+
+    /// Whom the client trusts, and the name or address for which the server has to show a certificate.
+    public typealias Security = (tls: TLSContext, host: String)
 
     public let endpoint: Endpoint
     public let eventLoop: any EventLoop
@@ -41,18 +47,20 @@ public final class HTTPConnection: Sendable {
     }
 
     /// Opens a connection whose callbacks run on `eventLoop`.
-    /// - Parameter prepare: adds what stands between the socket and HTTP, on the event loop; TLS, say.
+    /// - Parameter security: nil for plain HTTP.
     /// - Returns: fails with `ExchangeError.connectFailed`.
     public static func connect(
         to endpoint: Endpoint, on eventLoop: any EventLoop, limits: Limits = Limits(),
-        prepare: @escaping @Sendable (any Channel) throws -> Void = { _ in }
+        security: Security? = nil
     ) -> EventLoopFuture<HTTPConnection> {
         let bootstrap = ClientBootstrap(group: eventLoop)
             .channelOption(.tcpOption(.tcp_nodelay), value: 1)
             .connectTimeout(.milliseconds(limits.connectTimeoutMilliseconds))
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    try prepare(channel)
+                    if let (tls, host) = security {
+                        try channel.pipeline.syncOperations.addHandler(TLSHandler(client: tls, host: host))
+                    }
                     try channel.pipeline.syncOperations.addHandler(ExchangeHandler(limits: limits))
                 }
             }

@@ -18,6 +18,7 @@ struct ResponseParser {
     }
 
     let bodyBytesMax: Int
+    var readsBody = true
     private var state = State.head
     private var chunks = ByteBuffer()
     /// Whether the peer will close after the response that was returned last.
@@ -103,8 +104,8 @@ struct ResponseParser {
     private mutating func enterBody(_ scanned: ResponseHead, head: ByteBuffer) throws(ExchangeError) {
         // Interim responses (RFC 9110 §15.2) precede the one that counts.
         if scanned.status < 200 { return }
-        closesAfterResponse = scanned.closes
-        if scanned.status == 204 || scanned.status == 304 {
+        closesAfterResponse = scanned.closes || !readsBody
+        if !readsBody || scanned.status == 204 || scanned.status == 304 {
             state = .body(status: scanned.status, head: head, length: 0)
         } else if scanned.isChunked {
             state = .chunkSize(status: scanned.status, head: head)

@@ -2,9 +2,9 @@
 ///
 /// Only the columns of v0.6.3 are read, which later releases still have. Files of an earlier schema are refused.
 import CSQLite
+import ClusterTools
 import Foundation
 import JSON
-import Operations
 
 final class DatabaseImportSource: ImportSource {
     static let schemaVersionMin: Int64 = 16
@@ -43,10 +43,10 @@ final class DatabaseImportSource: ImportSource {
     ]
 
     /// - Parameter header: the first bytes of the file.
-    init(path: String, header: [UInt8] = []) throws(OperationsError) {
+    init(path: String, header: [UInt8] = []) throws(ToolError) {
         // Byte 18: 2 says that new rows go into a file of their own first. Without one SQLite would make it, and leave it.
         let isAlone = header.count > 18 && header[18] == 2 && !FileManager.default.fileExists(atPath: path + "-wal")
-        do throws(OperationsError) {
+        do throws(ToolError) {
             handle = try Self.opened(Place(path, query: isAlone ? "?immutable=1" : ""), path)
             copy = nil
         } catch {
@@ -57,7 +57,7 @@ final class DatabaseImportSource: ImportSource {
         }
         let version = try number("SELECT max(version) FROM schema_version", of: path)
         guard version >= Self.schemaVersionMin else {
-            throw OperationsError(
+            throw ToolError(
                 "\(path) has schema version \(version); it is read from \(Self.schemaVersionMin) (v0.6.3) on: open it once "
                     + "with that release, which migrates it")
         }
@@ -72,7 +72,7 @@ final class DatabaseImportSource: ImportSource {
         try look(path)
     }
 
-    private func look(_ path: String) throws(OperationsError) {
+    private func look(_ path: String) throws(ToolError) {
         for table in ImportTable.allCases {
             guard let (name, known) = Self.tables[table] else { continue }
             counts.append((table, Int(try number("SELECT count(*) FROM \(name)", of: path))))
@@ -90,16 +90,16 @@ final class DatabaseImportSource: ImportSource {
     }
 
     /// Opening reads nothing yet; the first question shows whether it can be read.
-    private static func opened(_ place: Place, _ path: String) throws(OperationsError) -> OpaquePointer {
+    private static func opened(_ place: Place, _ path: String) throws(ToolError) -> OpaquePointer {
         var opened: OpaquePointer?
         let flags = SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_URI
         var code = sqlite3_open_v2(place.address, &opened, flags, nil)
-        guard let opened else { throw OperationsError("cannot open \(path): out of memory") }
+        guard let opened else { throw ToolError("cannot open \(path): out of memory") }
         if code == SQLITE_OK { code = sqlite3_exec(opened, "SELECT count(*) FROM sqlite_master", nil, nil, nil) }
         guard code == SQLITE_OK else {
             let reason = String(cString: sqlite3_errmsg(opened))
             sqlite3_close_v2(opened)
-            throw OperationsError("cannot open \(path): \(reason)")
+            throw ToolError("cannot open \(path): \(reason)")
         }
         return opened
     }
@@ -110,7 +110,7 @@ final class DatabaseImportSource: ImportSource {
         if let copy { try? FileManager.default.removeItem(atPath: copy) }
     }
 
-    func next(_ table: ImportTable, limit: Int) throws(OperationsError) -> [JSONValue] {
+    func next(_ table: ImportTable, limit: Int) throws(ToolError) -> [JSONValue] {
         guard let name = Self.tables[table]?.name, let columns = columns[table] else { return [] }
         let sql =
             "SELECT rowid, \(columns.joined(separator: ", ")) FROM \(name) WHERE rowid > ?1 ORDER BY rowid LIMIT ?2"
@@ -125,7 +125,7 @@ final class DatabaseImportSource: ImportSource {
                 after[table] = sqlite3_column_int64(statement, 0)
                 rows.append(Self.row(statement, columns))
             case SQLITE_DONE: return rows
-            default: throw OperationsError("cannot read \(name): \(String(cString: sqlite3_errmsg(handle)))")
+            default: throw ToolError("cannot read \(name): \(String(cString: sqlite3_errmsg(handle)))")
             }
         }
     }
@@ -168,19 +168,19 @@ final class DatabaseImportSource: ImportSource {
         }
     }
 
-    private func prepared(_ sql: String) throws(OperationsError) -> OpaquePointer {
+    private func prepared(_ sql: String) throws(ToolError) -> OpaquePointer {
         var statement: OpaquePointer?
         guard sqlite3_prepare_v2(handle, sql, -1, &statement, nil) == SQLITE_OK, let statement else {
-            throw OperationsError("not a database of v0.6.3: \(String(cString: sqlite3_errmsg(handle)))")
+            throw ToolError("not a database of v0.6.3: \(String(cString: sqlite3_errmsg(handle)))")
         }
         return statement
     }
 
-    private func number(_ sql: String, of path: String) throws(OperationsError) -> Int64 {
+    private func number(_ sql: String, of path: String) throws(ToolError) -> Int64 {
         let statement = try prepared(sql)
         defer { sqlite3_finalize(statement) }
         guard sqlite3_step(statement) == SQLITE_ROW else {
-            throw OperationsError("\(path) does not answer \(sql): \(String(cString: sqlite3_errmsg(handle)))")
+            throw ToolError("\(path) does not answer \(sql): \(String(cString: sqlite3_errmsg(handle)))")
         }
         return sqlite3_column_int64(statement, 0)
     }

@@ -1,9 +1,9 @@
+import ClusterTools
 /// Detects whether a file to import is a database or an export, and in which encoding it was saved.
 ///
 /// The file belongs to the user, so it is never changed and nothing is left beside it.
 import Foundation
 import Intake
-import Operations
 
 enum ImportFile {
     private static let databaseMark = Array("SQLite format 3\0".utf8)
@@ -13,9 +13,9 @@ enum ImportFile {
         [0x1F, 0x8B], Array("PK\u{3}\u{4}".utf8), [0xFD, 0x37, 0x7A], [0x28, 0xB5, 0x2F, 0xFD], Array("BZh".utf8),
     ]
 
-    static func open(_ path: String) throws(OperationsError) -> any ImportSource {
+    static func open(_ path: String) throws(ToolError) -> any ImportSource {
         guard let file = FileHandle(forReadingAtPath: path) else {
-            throw OperationsError("cannot read \(path): \(String(cString: strerror(errno)))")
+            throw ToolError("cannot read \(path): \(String(cString: strerror(errno)))")
         }
         let bytes: [UInt8]
         do {
@@ -24,22 +24,22 @@ enum ImportFile {
                 return try DatabaseImportSource(path: path, header: Array(head))
             }
             bytes = Array(head + (try file.readToEnd() ?? Data()))
-        } catch let error as OperationsError {
+        } catch let error as ToolError {
             throw error
         } catch {
-            throw OperationsError("cannot read \(path): \(error)")
+            throw ToolError("cannot read \(path): \(error)")
         }
         if packedMarks.contains(where: { bytes.starts(with: $0) }) {
-            throw OperationsError("\(path) is compressed: unpack it first")
+            throw ToolError("\(path) is compressed: unpack it first")
         }
         let text = WrittenText.utf8(bytes)
         // The pages of an encrypted database look like noise from the first byte on.
         let isNoise = text.prefix(4_096).contains { $0 < 0x20 && ![0x09, 0x0A, 0x0C, 0x0D].contains($0) }
         if !isNoise, let line = lineOfForeignByte(text) {
-            throw OperationsError("\(path) is not UTF-8 (line \(line)): save it as UTF-8 and import it again")
+            throw ToolError("\(path) is not UTF-8 (line \(line)): save it as UTF-8 and import it again")
         }
         guard !isNoise else {
-            throw OperationsError(
+            throw ToolError(
                 "\(path) is neither text nor a plain database. If it is encrypted, export it where its passphrase is known "
                     + "(`ai-memory export > export.json`) and import that file")
         }
@@ -72,7 +72,7 @@ extension DatabaseImportSource {
             self.copy = copy
         }
 
-        static func untouched(_ path: String) throws(OperationsError) -> Place {
+        static func untouched(_ path: String) throws(ToolError) -> Place {
             guard DatabaseImportSource.walBytes(path) > 0 else { return Place(path, query: "?immutable=1") }
             let directory = NSTemporaryDirectory() + "mneme-import-" + UUID().uuidString
             do {
@@ -81,7 +81,7 @@ extension DatabaseImportSource {
                 try manager.copyItem(atPath: path, toPath: directory + "/copy.db")
                 try manager.copyItem(atPath: path + "-wal", toPath: directory + "/copy.db-wal")
             } catch {
-                throw OperationsError("cannot copy \(path) to \(directory), which its write-ahead file needs: \(error)")
+                throw ToolError("cannot copy \(path) to \(directory), which its write-ahead file needs: \(error)")
             }
             return Place(directory + "/copy.db", copy: directory)
         }

@@ -1,8 +1,8 @@
+import ClusterTools
 /// Rows of another store, as the JSON objects that the import route takes, one table after the other.
 ///
 /// Memories come before the rows that refer to them. Rows are handed out one batch at a time to bound memory.
 import JSON
-import Operations
 
 public protocol ImportSource {
     /// What there is, for the progress and for the end.
@@ -12,7 +12,7 @@ public protocol ImportSource {
     /// What may be wrong with the file, in words.
     var warnings: [String] { get }
     /// The next rows of a table; empty at its end.
-    mutating func next(_ table: ImportTable, limit: Int) throws(OperationsError) -> [JSONValue]
+    mutating func next(_ table: ImportTable, limit: Int) throws(ToolError) -> [JSONValue]
 }
 
 /// The tables in the order of import. Their raw values are the keys in the request.
@@ -27,16 +27,16 @@ struct JSONImportSource: ImportSource {
     let leftOut: [String] = []
     let warnings: [String] = []
 
-    init(_ bytes: [UInt8], path: String) throws(OperationsError) {
+    init(_ bytes: [UInt8], path: String) throws(ToolError) {
         let value: JSONValue
         do {
             value = try JSONValue.parse(bytes)
         } catch {
-            throw OperationsError("\(path) is neither a database nor a JSON export: \(error)")
+            throw ToolError("\(path) is neither a database nor a JSON export: \(error)")
         }
         // Whoever cuts an export down may leave the array alone.
         guard let memories = value["memories"]?.arrayValue ?? value.arrayValue else {
-            throw OperationsError("\(path) has no array `memories`: it is not an export")
+            throw ToolError("\(path) has no array `memories`: it is not an export")
         }
         rows = [.memories: memories, .links: value["links"]?.arrayValue ?? []]
     }
@@ -45,7 +45,7 @@ struct JSONImportSource: ImportSource {
         ImportTable.allCases.compactMap { table in rows[table].map { (table, $0.count) } }
     }
 
-    mutating func next(_ table: ImportTable, limit: Int) throws(OperationsError) -> [JSONValue] {
+    mutating func next(_ table: ImportTable, limit: Int) throws(ToolError) -> [JSONValue] {
         let all = rows[table] ?? []
         let start = place[table] ?? 0
         let end = min(all.count, start + limit)

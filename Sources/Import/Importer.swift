@@ -3,8 +3,8 @@
 /// Each batch is one command whose idempotency key derives from the run and the content, so a retry takes effect once.
 /// A new run has new keys and therefore restores what was deleted since. The import stops at the first failed batch.
 import Client
+import ClusterTools
 import JSON
-import Operations
 
 public struct Importer: Sendable {
     public struct Report: Sendable {
@@ -54,7 +54,7 @@ public struct Importer: Sendable {
     /// - Parameter progress: table, rows sent so far, rows in all.
     public func run(
         path: String, progress: (String, Int, Int) -> Void
-    ) async throws(OperationsError) -> Report {
+    ) async throws(ToolError) -> Report {
         var source = try ImportFile.open(path)
         var report = Report(leftOut: source.leftOut)
         report.warnings = source.warnings
@@ -109,20 +109,20 @@ public struct Importer: Sendable {
     /// - Returns: ids that live on under others.
     private func send(
         _ table: ImportTable, _ rows: [JSONValue], _ run: String, _ report: inout Report
-    ) async throws(OperationsError) -> [(String, String)] {
+    ) async throws(ToolError) -> [(String, String)] {
         var members: [(String, JSONValue)] = [(table.rawValue, .array(rows))]
         if let onConflict { members.append(("on_conflict", .string(onConflict))) }
         let body = JSONValue.object(JSONObject(members)).encoded()
         let key = "import-\(run)-\(Self.name(of: body))"
-        let request = APIRequest(method: "POST", target: "/cluster/v1/import", body: body, idempotencyKey: key)
+        let request = ClientRequest(method: "POST", target: "/cluster/v1/import", body: body, idempotencyKey: key)
         let answer: MemoryClient.Answer
         do {
             answer = try await client.send(request)
         } catch {
-            throw OperationsError("the import stopped at a batch of \(table.rawValue): \(error); run it again to go on")
+            throw ToolError("the import stopped at a batch of \(table.rawValue): \(error); run it again to go on")
         }
         guard answer.response.status == 200 else {
-            throw OperationsError(
+            throw ToolError(
                 "the import stopped: \(answer.endpoint) answers \(answer.response.status) to a batch of "
                     + "\(table.rawValue): \(answer.response.bodyText)")
         }
@@ -136,7 +136,7 @@ public struct Importer: Sendable {
             let merged = value["merged"]?.objectValue?.members ?? []
             return merged.compactMap { member in member.value.stringValue.map { (member.key, $0) } }
         } catch {
-            throw OperationsError("\(answer.endpoint) answers what is no JSON: \(error)")
+            throw ToolError("\(answer.endpoint) answers what is no JSON: \(error)")
         }
     }
 

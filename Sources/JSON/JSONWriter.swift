@@ -13,6 +13,9 @@ public struct JSONWriter: Sendable {
         bytes.reserveCapacity(capacity)
     }
 
+    /// Hands over what was written so far. The text goes on where it stands, so it can be sent in pieces.
+    public mutating func takeBytes() -> [UInt8] { exchange(&bytes, with: []) }
+
     public mutating func beginObject() { open(UInt8(ascii: "{")) }
     public mutating func endObject() { close(UInt8(ascii: "}")) }
     public mutating func beginArray() { open(UInt8(ascii: "[")) }

@@ -1,6 +1,6 @@
 /// `mneme drill membership` and `mneme drill upgrade`: a cluster that is changed under load.
 import ArgumentParser
-import Operations
+import Drills
 
 struct ChangeDrillFlags: ParsableArguments {
     @Option(name: .long, help: "Concurrent writers, 1 to 256.")

@@ -4,7 +4,7 @@
 /// and the variable means nothing.
 #if MUTANTS
 import Foundation
-import Operations
+import ClusterTools
 import RaftCore
 import StateMachine
 

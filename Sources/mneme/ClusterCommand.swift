@@ -3,7 +3,7 @@
 /// The subcommands that change the cluster are in `MembershipCommands`.
 import ArgumentParser
 import Client
-import Operations
+import ClusterTools
 
 struct ClusterCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

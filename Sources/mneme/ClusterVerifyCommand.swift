@@ -3,8 +3,8 @@
 /// The command fails both when nodes differ and when they could not be compared.
 import ArgumentParser
 import Client
+import ClusterTools
 import JSON
-import Operations
 
 struct ClusterVerifyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -28,7 +28,7 @@ struct ClusterVerifyCommand: AsyncParsableCommand {
         let report: DigestComparison.Report
         do {
             report = try await DigestComparison(try client.parsedEndpoints()).run(content: content)
-        } catch let error as OperationsError {
+        } catch let error as ToolError {
             Console.error("Error: \(error)")
             throw ExitCode(ExitStatus.failure)
         }

@@ -1,6 +1,6 @@
 /// `mneme demo` and `mneme drill` kill a leader under load. The demo narrates it, and the drill measures it.
 import ArgumentParser
-import Operations
+import Drills
 
 struct DemoCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

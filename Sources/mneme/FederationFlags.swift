@@ -1,6 +1,6 @@
 import ArgumentParser
+import Federation
 import Foundation
-import Server
 
 /// The flags of `mneme serve` about stores of v0.6.3 beside this one, as v0.6.3 has them.
 struct FederationFlags: ParsableArguments {

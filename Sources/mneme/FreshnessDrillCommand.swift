@@ -1,7 +1,7 @@
 /// `mneme drill freshness` checks that a recall through one node at once sees a write made through another.
 import ArgumentParser
 import Client
-import Operations
+import Drills
 
 struct FreshnessDrillCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -27,7 +27,7 @@ struct FreshnessDrillCommand: AsyncParsableCommand {
     @Option(name: .long, help: "Of what is drawn; a new one unless given, and printed.")
     var seed: UInt64?
     @Option(name: .long, help: "Of the recalls: linearizable, lease or stale.")
-    var consistency: Consistency = .linearizable
+    var consistency: ReadLevel = .linearizable
     @Option(name: .long, help: "Where data and logs go, and stay; a temporary one that is removed unless given.")
     var directory: String?
     @Flag(name: .long, help: "One line of JSON at the end instead of the summary.")

@@ -1,8 +1,8 @@
 /// Options that every command of a client takes, and that may also stand before the command.
 import ArgumentParser
 import Client
+import ClusterTools
 import Foundation
-import Operations
 
 struct ClientArguments: ParsableArguments {
     @Option(
@@ -37,7 +37,7 @@ struct ClientArguments: ParsableArguments {
     /// - Parameter endpoints: as given on the command line, if they were.
     static func endpoints(_ endpoints: String?) throws(EndpointError) -> [Endpoint] {
         let environment = ProcessInfo.processInfo.environment["MNEME_ENDPOINTS"]
-        guard let text = endpoints ?? environment.flatMap({ $0.isEmpty ? nil : $0 }) else { return [.standard] }
+        guard let text = endpoints ?? environment.flatMap({ $0.isEmpty ? nil : $0 }) else { return [.default] }
         return try Endpoint.list(parsing: text)
     }
 
@@ -57,10 +57,10 @@ struct ClientArguments: ParsableArguments {
 /// How fresh a read must be.
 struct ReadArguments: ParsableArguments {
     @Option(name: .long, help: "linearizable, lease or stale.")
-    var consistency: Consistency = .linearizable
+    var consistency: ReadLevel = .linearizable
 }
 
-extension Consistency: ExpressibleByArgument {}
+extension ReadLevel: ExpressibleByArgument {}
 
 /// Lets options of the whole program stand before the command, as in `mneme --json store …`.
 enum ArgumentOrder {

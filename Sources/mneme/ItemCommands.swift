@@ -1,8 +1,8 @@
 /// `mneme get` and `delete`: commands about one memory by its id.
 import ArgumentParser
 import Client
+import ClusterTools
 import JSON
-import Operations
 
 struct GetCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -37,7 +37,7 @@ struct GetCommand: AsyncParsableCommand {
     }
 }
 
-struct DeleteCommand: AsyncParsableCommand {
+struct DeleteSubcommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "delete",
         abstract: "Delete one memory for good.",

@@ -3,7 +3,7 @@
 /// The measuring is done by `LoadGenerator`.
 import ArgumentParser
 import Client
-import Operations
+import Drills
 
 struct LoadCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -23,7 +23,7 @@ struct LoadCommand: AsyncParsableCommand {
             """)
 
     @Option(help: "Nodes to load, as host:port,host:port.")
-    var endpoints = Endpoint.standard.description
+    var endpoints = Endpoint.default.description
     @Option(help: "Closed-loop clients, 1 to 4096.")
     var clients = 64
     @Option(help: "Measured seconds.")

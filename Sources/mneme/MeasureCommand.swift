@@ -3,8 +3,9 @@
 /// The measuring is done by `SurfaceMeasurement` and `ApplyMeasurement`.
 import ArgumentParser
 import Client
-import Operations
-import Server
+import ClusterTools
+import Drills
+import Measurements
 
 struct MeasureCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -29,7 +30,7 @@ struct MeasureCommand: AsyncParsableCommand {
                 let measurement = try SurfaceMeasurement(try client.parsedEndpoints(), memories: memories)
                 let rows = try await measurement.run { console.progress($0) }
                 console.line(SurfaceMeasurement.table(rows, memories: memories))
-            } catch let error as OperationsError {
+            } catch let error as ToolError {
                 Console.error("Error: \(error)")
                 throw ExitCode(ExitStatus.failure)
             }

@@ -2,8 +2,8 @@
 ///
 /// The measuring is done by `RecallMeasurement`.
 import ArgumentParser
-import Operations
-import Server
+import ClusterTools
+import Measurements
 
 struct MeasureRecallCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

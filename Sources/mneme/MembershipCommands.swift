@@ -3,7 +3,7 @@
 /// A change that is not finished within `--wait` gives exit code 1, although the cluster carries on with it.
 import ArgumentParser
 import Client
-import Operations
+import ClusterTools
 
 /// What all changes take.
 struct ChangeArguments: ParsableArguments {

@@ -3,8 +3,8 @@
 /// It exits with 0 on success, 1 on failure and 2 on wrong usage. Subcommands only parse flags and print; their logic
 /// belongs in the library targets, where tests can reach it.
 import ArgumentParser
+import ClusterTools
 import Foundation
-import Operations
 
 @main
 struct Mneme: AsyncParsableCommand {
@@ -22,9 +22,9 @@ struct Mneme: AsyncParsableCommand {
             """,
         version: "mneme 0.1.0",
         subcommands: [
-            ServeCommand.self, ClusterCommand.self, StoreCommand.self, GetCommand.self, SearchCommand.self,
-            RecallCommand.self, ListCommand.self, DeleteCommand.self, ImportCommand.self, LogCommand.self,
-            RecoverCommand.self, RestoreCommand.self, SyncCommand.self, SyncDaemonCommand.self,
+            ServeCommand.self, ClusterCommand.self, StoreSubcommand.self, GetCommand.self, SearchCommand.self,
+            RecallCommand.self, ListCommand.self, DeleteSubcommand.self, ImportSubcommand.self, LogSubcommand.self,
+            RecoverCommand.self, RestoreSubcommand.self, SyncCommand.self, SyncDaemonCommand.self,
             DemoCommand.self, DrillCommand.self, LoadCommand.self, MeasureCommand.self,
         ])
 

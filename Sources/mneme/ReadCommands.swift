@@ -1,8 +1,8 @@
 /// `mneme search`, `recall` and `list` query a cluster and print the memories found.
 import ArgumentParser
 import Client
+import ClusterTools
 import JSON
-import Operations
 
 struct SearchCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

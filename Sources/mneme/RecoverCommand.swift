@@ -3,7 +3,7 @@
 /// The cluster is asked first, so that a refusal leaves the directory untouched.
 import ArgumentParser
 import Client
-import Operations
+import ClusterTools
 import Server
 
 struct RecoverCommand: AsyncParsableCommand {

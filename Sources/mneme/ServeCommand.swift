@@ -1,7 +1,7 @@
 import ArgumentParser
 import Client
+import ClusterTools
 import Logging
-import Operations
 import Server
 
 /// `mneme serve`: one node. Without flags it is a Raft group of one in ./mneme-data.

@@ -1,8 +1,8 @@
 /// `mneme sync` exchanges memories once between a cluster and a database file of v0.6.3.
 import ArgumentParser
 import Client
+import ClusterTools
 import Import
-import Operations
 
 struct SyncCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -40,7 +40,7 @@ struct SyncCommand: AsyncParsableCommand {
             let report = try await sync.run(path: file, direction, isDryRun: dryRun)
             Console.write((client.json ? report.json.text : report.text) + "\n")
             for row in report.refused { Console.error("left out: \(row)") }
-        } catch let error as OperationsError {
+        } catch let error as ToolError {
             Console.error("Error: \(error)")
             throw ExitCode(ExitStatus.failure)
         }

@@ -3,9 +3,9 @@
 /// Its flags are those of v0.6.3, so here `--api-key` is the key for the peers.
 import ArgumentParser
 import Client
+import ClusterTools
 import Foundation
 import Import
-import Operations
 
 struct SyncDaemonCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -54,7 +54,7 @@ struct SyncDaemonCommand: AsyncParsableCommand {
         do {
             let daemon = try SyncDaemon(try options()) { Console.error("mneme sync-daemon: \($0)") }
             _ = await SignalTrap.run { await daemon.run() }
-        } catch let error as OperationsError {
+        } catch let error as ToolError {
             Console.error("Error: \(error)")
             throw ExitCode(ExitStatus.failure)
         }
@@ -63,7 +63,7 @@ struct SyncDaemonCommand: AsyncParsableCommand {
     private func options() throws -> SyncDaemon.Options {
         let environment = ProcessInfo.processInfo.environment
         var options = SyncDaemon.Options(
-            peers: try PeerAddress.list(parsing: peers), endpoints: try ClientArguments.endpoints(endpoints),
+            peers: try SyncPeer.list(parsing: peers), endpoints: try ClientArguments.endpoints(endpoints),
             stateFile: state)
         options.clusterAPIKey = environment["MNEME_API_KEY"]
         options.apiKey = apiKey

@@ -1,6 +1,6 @@
 import Client
+import ClusterTools
 import Foundation
-import Operations
 import Testing
 
 /// Three real processes, a real network and a real disk.
@@ -54,7 +54,7 @@ import Testing
                 try await real.client.status(of: leader).leaderID == nil
             }
             let answer = try await real.client.sendOnce(
-                APIRequest(
+                ClientRequest(
                     method: "POST", target: "/api/v1/memories", headers: [.init("Content-Type", "application/json")],
                     body: Array(#"{"title":"alone","content":"nobody to agree"}"#.utf8)),
                 to: leader, timeoutMilliseconds: 20_000)
@@ -62,10 +62,10 @@ import Testing
             #expect(answer.response.header("Retry-After") != nil)
             #expect(answer.response.bodyText.contains("no leader is known"))
             let read = try await real.client.sendOnce(
-                APIRequest(method: "GET", target: "/api/v1/memories"), to: leader, timeoutMilliseconds: 20_000)
+                ClientRequest(method: "GET", target: "/api/v1/memories"), to: leader, timeoutMilliseconds: 20_000)
             #expect(read.response.status == 503, "a linearizable read needs a majority")
             let stale = try await real.client.sendOnce(
-                APIRequest(
+                ClientRequest(
                     method: "GET", target: "/api/v1/memories", headers: [.init("X-Consistency", "stale")]),
                 to: leader, timeoutMilliseconds: 20_000)
             #expect(stale.response.status == 200)
@@ -93,7 +93,7 @@ import Testing
             let report = await ClusterVerifier(real.cluster.endpoints).verify(acknowledged: acknowledged)
             #expect(report.isSound, "\(report.list())")
             let metrics = try await real.client.sendOnce(
-                APIRequest(method: "GET", target: "/cluster/v1/metrics"), to: away, timeoutMilliseconds: 5_000)
+                ClientRequest(method: "GET", target: "/cluster/v1/metrics"), to: away, timeoutMilliseconds: 5_000)
             let line = metrics.response.bodyText.split(separator: "\n").first {
                 $0.hasPrefix("mneme_raft_snapshots_installed_total")
             }

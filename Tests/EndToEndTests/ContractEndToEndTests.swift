@@ -1,7 +1,7 @@
 import Client
+import ClusterTools
 import Foundation
 import JSON
-import Operations
 import Testing
 
 /// The whole surface against real processes: the same requests to one node, and to three of which each answers in turn.
@@ -137,7 +137,7 @@ import Testing
                     kept.reduce(text) { $0.replacingOccurrences(of: "{\($1.key)}", with: $1.value) }
                 }
                 let answer = try await real.client.sendOnce(
-                    APIRequest(
+                    ClientRequest(
                         method: step.method, target: filled(step.target),
                         headers: step.agent.map { [.init("X-Agent-Id", $0)] } ?? [],
                         body: step.body.map { Array(filled($0).utf8) }),

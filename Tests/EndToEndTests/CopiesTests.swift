@@ -1,6 +1,6 @@
 import Client
+import ClusterTools
 import Foundation
-import Operations
 import Testing
 
 /// Data directories that are put back from older copies of themselves, on real nodes: whoever is behind what the others

@@ -1,7 +1,7 @@
 import Client
+import ClusterTools
 import Foundation
 import JSON
-import Operations
 import Testing
 
 @testable import Import
@@ -32,12 +32,12 @@ import Testing
         }
         let body: JSONValue = ["sender_agent_id": "test", "memories": .array(memories)]
         let answer = try await real.client.send(
-            APIRequest(method: "POST", target: "/api/v1/sync/push", body: body.encoded(), idempotencyKey: "rows"))
+            ClientRequest(method: "POST", target: "/api/v1/sync/push", body: body.encoded(), idempotencyKey: "rows"))
         #expect(answer.response.status == 200, "\(answer.response.bodyText)")
     }
 
     private func contents(_ real: RealCluster) async throws -> [String] {
-        let answer = try await real.client.send(APIRequest(method: "GET", target: "/api/v1/export")).response
+        let answer = try await real.client.send(ClientRequest(method: "GET", target: "/api/v1/export")).response
         let rows = try JSONValue.parse(answer.bodyBytes)["memories"]?.arrayValue ?? []
         return rows.map { row in
             ["id", "title", "content"].map { row[$0]?.stringValue ?? "" }.joined(separator: "|")
@@ -66,7 +66,7 @@ import Testing
                 ], real)
             let link: JSONValue = ["source_id": "c2", "target_id": "c3", "relation": "supersedes"]
             _ = try await real.client.send(
-                APIRequest(method: "POST", target: "/api/v1/links", body: link.encoded(), idempotencyKey: "link"))
+                ClientRequest(method: "POST", target: "/api/v1/links", body: link.encoded(), idempotencyKey: "link"))
 
             let before = try (file.rows("SELECT content FROM memories ORDER BY id"), await contents(real))
             let plan = try await sync(real).run(path: file.path, .merge, isDryRun: true)
@@ -128,7 +128,7 @@ import Testing
             try file.insert("f1", "title", "of the file", at: Self.times[0])
             try SQLiteFile(file.path, .write).execute("DROP TRIGGER memories_au; DROP INDEX idx_memories_title_ns")
             for direction in [FileSync.Direction.push, .merge] {
-                let error = await #expect(throws: OperationsError.self) {
+                let error = await #expect(throws: ToolError.self) {
                     try await sync(real).run(path: file.path, direction, isDryRun: false)
                 }
                 #expect(
@@ -155,7 +155,7 @@ import Testing
                 BEGIN;
                 """)
             #expect(try other.number("SELECT count(*) FROM memories") == 1)
-            let error = await #expect(throws: OperationsError.self) {
+            let error = await #expect(throws: ToolError.self) {
                 try await sync(real).run(path: file.path, .push, isDryRun: false)
             }
             #expect(error?.description.contains("not this one") == true)

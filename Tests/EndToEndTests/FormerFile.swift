@@ -1,6 +1,6 @@
 import CSQLite
+import ClusterTools
 import Foundation
-import Operations
 import Testing
 
 @testable import Import

@@ -1,6 +1,6 @@
 import Client
+import ClusterTools
 import Foundation
-import Operations
 import Testing
 
 /// A small file system in memory that can fill up. Mounting one takes root, so the tests ask first whether it can be done.
@@ -207,13 +207,13 @@ struct SmallDisk {
     }
 
     private func put(_ value: [UInt8], _ node: SingleNode) async throws -> HTTPResponse {
-        let request = APIRequest(method: "PUT", target: "/cluster/v1/registers/grows", body: value)
+        let request = ClientRequest(method: "PUT", target: "/cluster/v1/registers/grows", body: value)
         return try await node.client.sendOnce(request, to: 0, timeoutMilliseconds: 20_000).response
     }
 
     private func readRegister(_ node: SingleNode) async throws -> [UInt8] {
         let read = try await node.client.sendOnce(
-            APIRequest(method: "GET", target: "/cluster/v1/registers/grows"), to: 0, timeoutMilliseconds: 20_000)
+            ClientRequest(method: "GET", target: "/cluster/v1/registers/grows"), to: 0, timeoutMilliseconds: 20_000)
         return Array(read.response.body.readableBytesView)
     }
 

@@ -1,6 +1,6 @@
+import ClusterTools
 import Foundation
 import Harness
-import Operations
 import Testing
 
 /// The fault harness on real nodes, for a few seconds; `make chaos` takes longer.

@@ -1,6 +1,6 @@
 import Client
+import ClusterTools
 import Foundation
-import Operations
 import Testing
 
 /// Clients that connect and say nothing.

@@ -1,9 +1,9 @@
 import CSQLite
 import Client
+import ClusterTools
 import Foundation
 import Import
 import JSON
-import Operations
 import Testing
 
 /// `mneme import` of a file as v0.6.3 leaves it, into three real nodes.
@@ -68,7 +68,7 @@ import Testing
             let standing = JSONValue.object(
                 JSONObject([("title", "title 3"), ("content", "here"), ("namespace", "old")]))
             let stored = try await real.client.send(
-                APIRequest(
+                ClientRequest(
                     method: "POST", target: "/api/v1/memories", body: standing.encoded(), idempotencyKey: "standing"))
             let survivor = try JSONValue.parse(stored.response.bodyBytes)["id"]?.stringValue ?? ""
             let importer = Importer(real.cluster.endpoints)
@@ -86,7 +86,7 @@ import Testing
             #expect(seen.contains("memories 451/451") && seen.contains("standards 1/1"))
 
             func get(_ target: String) async throws -> JSONValue {
-                let answer = try await real.client.sendOnce(APIRequest(method: "GET", target: target), to: 1)
+                let answer = try await real.client.sendOnce(ClientRequest(method: "GET", target: target), to: 1)
                 return try JSONValue.parse(answer.response.bodyBytes)
             }
             let memory = try await get("/api/v1/memories/m7")
@@ -134,7 +134,7 @@ import Testing
             (old, "has schema version 14"), (text, "no array `memories`"), ("/nowhere", "cannot read"),
             (noise, "If it is encrypted"), (packed, "unpack it first"), (latin, "is not UTF-8 (line 2)"),
         ] {
-            let error = await #expect(throws: OperationsError.self) {
+            let error = await #expect(throws: ToolError.self) {
                 try await importer.run(path: path) { _, _, _ in }
             }
             #expect(error?.description.contains(words) == true, "\(String(describing: error))")

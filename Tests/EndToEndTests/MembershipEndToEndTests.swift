@@ -1,6 +1,6 @@
 import Client
+import ClusterTools
 import Foundation
-import Operations
 import Testing
 
 /// Clusters of real processes that change while they run.
@@ -239,11 +239,12 @@ import Testing
             let memory = try await real.store("leased", through: 0)
             for place in 0..<3 {
                 for headers in [
-                    [APIRequest.Header("X-Consistency", "lease")],
+                    [ClientRequest.Header("X-Consistency", "lease")],
                     [.init("X-Consistency", "stale"), .init("X-Max-Staleness-Ms", "5000")],
                 ] {
                     let answer = try await real.client.sendOnce(
-                        APIRequest(method: "GET", target: "/api/v1/memories/\(memory.id)", headers: headers), to: place,
+                        ClientRequest(method: "GET", target: "/api/v1/memories/\(memory.id)", headers: headers),
+                        to: place,
                         timeoutMilliseconds: 10_000)
                     #expect(answer.response.status == 200, "\(answer.response.bodyText)")
                     #expect(answer.response.header("X-Mneme-Applied-Index") != nil)
@@ -256,7 +257,7 @@ import Testing
             for place in 0..<3 where place != leader { try await real.cluster.kill(place) }
             try await real.until("the age is over the bound") {
                 let answer = try await real.client.sendOnce(
-                    APIRequest(
+                    ClientRequest(
                         method: "GET", target: "/api/v1/memories/\(memory.id)",
                         headers: [.init("X-Consistency", "stale"), .init("X-Max-Staleness-Ms", "100")]), to: leader,
                     timeoutMilliseconds: 10_000)

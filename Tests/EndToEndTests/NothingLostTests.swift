@@ -1,6 +1,6 @@
 import Client
+import ClusterTools
 import Foundation
-import Operations
 import Testing
 
 /// What a refused start leaves behind: everything. Each case breaks or misuses a directory with memories in it, reads the
@@ -117,7 +117,7 @@ import Testing
         ]
         for one in cases {
             let answer = try await node.client.sendOnce(
-                APIRequest(method: "POST", target: "/api/v1/memories", body: one.body), to: 0,
+                ClientRequest(method: "POST", target: "/api/v1/memories", body: one.body), to: 0,
                 timeoutMilliseconds: 20_000)
             #expect(answer.response.status == one.status, "\(one.name): \(answer.response.bodyText)")
             #expect(answer.response.bodyText.contains(one.says), "\(one.name): \(answer.response.bodyText)")
@@ -132,7 +132,7 @@ import Testing
     /// The index a linearizable read is served at: everything acknowledged before it, and nothing else is running.
     private func appliedIndex(_ node: SingleNode) async throws -> String {
         let answer = try await node.client.sendOnce(
-            APIRequest(method: "GET", target: "/api/v1/memories?limit=0"), to: 0, timeoutMilliseconds: 20_000)
+            ClientRequest(method: "GET", target: "/api/v1/memories?limit=0"), to: 0, timeoutMilliseconds: 20_000)
         return try #require(answer.response.header("X-Mneme-Applied-Index"))
     }
 }

@@ -1,8 +1,8 @@
 import CSQLite
 import Client
+import ClusterTools
 import Foundation
 import JSON
-import Operations
 import Testing
 
 /// The command line with what people bring: clocks of their zone, files as their editors and machines saved them.
@@ -55,7 +55,7 @@ import Testing
         let deadline = ContinuousClock.now + .seconds(20)
         while ContinuousClock.now < deadline {
             let answer = try await node.client.send(
-                APIRequest(
+                ClientRequest(
                     method: "POST", target: "/cluster/v1/import", body: Array("{}".utf8),
                     idempotencyKey: UUID().uuidString))
             if try JSONValue.parse(answer.response.bodyBytes)["created"] != nil { return }

@@ -1,6 +1,6 @@
 import Client
+import ClusterTools
 import Foundation
-import Operations
 import Testing
 
 /// Real `mneme` processes for tests: found beside the test program, stopped and removed whatever happens.

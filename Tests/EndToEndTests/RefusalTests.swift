@@ -1,5 +1,5 @@
+import ClusterTools
 import Foundation
-import Operations
 import Testing
 
 /// What `mneme serve` refuses to start with, and what it says then. Nothing may be changed by a refused start.

@@ -1,6 +1,6 @@
 import Client
+import ClusterTools
 import Foundation
-import Operations
 import Testing
 
 /// `mneme restore` from and to the places that people have: links, mount points, directories of somebody else.
@@ -35,6 +35,7 @@ import Testing
                 try files.createDirectory(atPath: "\(run.directory)/\(name)", withIntermediateDirectories: false)
             }
             try await run.restore(to: "empty/", in: run.directory, servedFrom: run.directory + "/empty")
+            try await run.restore(to: "n", in: run.directory, servedFrom: run.directory + "/n")
             try await run.restore(to: ".", in: run.directory + "/here", servedFrom: run.directory + "/here")
             let link = run.directory + "/link"
             try files.createSymbolicLink(atPath: link, withDestinationPath: run.directory + "/large")

@@ -1,6 +1,6 @@
 import Client
+import ClusterTools
 import Foundation
-import Operations
 import Testing
 
 /// A directory of a stopped node with three memories, and room beside it for what is restored from it.

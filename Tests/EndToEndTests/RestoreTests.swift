@@ -1,6 +1,6 @@
 import Client
+import ClusterTools
 import Foundation
-import Operations
 import Testing
 
 /// `mneme restore` with real nodes: a new cluster that has everything, leaves its source alone, and cannot be mistaken for

@@ -1,5 +1,5 @@
+import ClusterTools
 import JSON
-import Operations
 import Testing
 
 @testable import Import
@@ -18,7 +18,7 @@ import Testing
     @Test func `more rows of one time than a page can hold come out of an export`() async throws {
         let many = (0..<RowPages.rowsMax + 5).map { (id: "m\($0)", time: "2026-01-01T00:00:00+00:00") }
         let later = (id: "later", time: "2026-01-01T00:00:01+00:00")
-        var pages = RowPages(since: nil, rowsWanted: 500, peer: "test") { target async throws(OperationsError) in
+        var pages = RowPages(since: nil, rowsWanted: 500, peer: "test") { target async throws(ToolError) in
             if target == "/api/v1/export" { return Self.page(many + [later]) }
             if target.contains("00%3A00%3A01") { return Self.page([]) }
             if target.contains("since=") { return Self.page([later]) }
@@ -31,7 +31,7 @@ import Testing
 
     @Test func `a store that always answers the same page is not asked for ever`() async throws {
         let rows = [(id: "a", time: "2026-01-01T00:00:00+00:00"), (id: "b", time: "2026-01-01T00:00:01+00:00")]
-        var pages = RowPages(since: nil, rowsWanted: 2, peer: "test") { _ async throws(OperationsError) in
+        var pages = RowPages(since: nil, rowsWanted: 2, peer: "test") { _ async throws(ToolError) in
             Self.page(rows)
         }
         var count = 0
@@ -49,15 +49,15 @@ import Testing
     }
 
     @Test func `a peer has one name, and one that is no base address is refused`() throws {
-        #expect(try PeerAddress(parsing: "HTTP://Old:9077//").description == "http://old:9077")
-        #expect(try PeerAddress(parsing: "https://old/base").endpoint.port == 443)
-        #expect(try PeerAddress(parsing: "http://[::1]").endpoint.description == "[::1]:80")
+        #expect(try SyncPeer(parsing: "HTTP://Old:9077//").description == "http://old:9077")
+        #expect(try SyncPeer(parsing: "https://old/base").endpoint.port == 443)
+        #expect(try SyncPeer(parsing: "http://[::1]").endpoint.description == "[::1]:80")
         for (text, words) in [
             ("", "at least one --peers URL is required"), ("old:9077", "must begin with http"),
             ("http://a:1, http://A:1/", "duplicate peer URL in --peers: http://a:1"), ("http://a@b", "user name"),
             ("http://", "must begin with http"), ("http://:1", "host is missing"),
         ] {
-            let error = #expect(throws: OperationsError.self) { try PeerAddress.list(parsing: text) }
+            let error = #expect(throws: ToolError.self) { try SyncPeer.list(parsing: text) }
             #expect(error?.description.contains(words) == true, "\(text): \(String(describing: error))")
         }
     }

@@ -1,6 +1,6 @@
 import Client
+import ClusterTools
 import Foundation
-import Operations
 import Testing
 
 /// A single real node on a directory the test chooses, with its output elsewhere: what a full disk must not swallow.

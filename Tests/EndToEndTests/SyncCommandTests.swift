@@ -1,7 +1,7 @@
 import Client
+import ClusterTools
 import Foundation
 import JSON
-import Operations
 import TestCertificates
 import Testing
 
@@ -75,7 +75,7 @@ import Testing
             ["--tls-cert", made.server.certificate, "--tls-key", made.server.key, "--segment-bytes", "16777216"])
         try await SyncFixture.run { fixture in
             _ = try await fixture.real.store("ours", through: 0)
-            let peer = try PeerAddress(parsing: "https://localhost:\(node.client.endpoints[0].port)")
+            let peer = try SyncPeer(parsing: "https://localhost:\(node.client.endpoints[0].port)")
             func cycle(_ change: (inout SyncDaemon.Options) -> Void) async throws -> PeerSync.Result {
                 var options = SyncDaemon.Options(
                     peers: [peer], endpoints: fixture.real.client.endpoints,
@@ -90,7 +90,7 @@ import Testing
                 await connection.close()
                 return result
             }
-            let error = await #expect(throws: OperationsError.self) { try await cycle { _ in } }
+            let error = await #expect(throws: ToolError.self) { try await cycle { _ in } }
             #expect(error?.description.contains("certificate") == true, "\(String(describing: error))")
             #expect(try await cycle { $0.authorityFile = made.authority }.pushed == 1)
             // It has the row by now, and shows it to whoever does not ask who it is.

@@ -1,7 +1,7 @@
 import Client
+import ClusterTools
 import Foundation
 import JSON
-import Operations
 import Testing
 
 @testable import FormerPeer
@@ -166,7 +166,7 @@ import Testing
             _ = try await fixture.real.store("ours", through: 0)
             var sync = try fixture.start()
             fixture.peer.inject(PeerFault(.error, times: 1))
-            await #expect(throws: OperationsError.self) { try await sync.cycle() }
+            await #expect(throws: ToolError.self) { try await sync.cycle() }
             #expect(try await sync.cycle().pushed == 1)
             #expect(fixture.peer.titles == ["ours"])
         }

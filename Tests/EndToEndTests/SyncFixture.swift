@@ -1,7 +1,7 @@
 import Client
+import ClusterTools
 import Foundation
 import JSON
-import Operations
 import Testing
 
 @testable import FormerPeer
@@ -42,7 +42,7 @@ struct SyncFixture {
     func start(
         _ peers: [FormerPeer], batchSize: Int = 500, wholePause: Duration = .seconds(3600)
     ) throws -> [PeerSync] {
-        let addresses = try peers.map { try PeerAddress(parsing: $0.url) }
+        let addresses = try peers.map { try SyncPeer(parsing: $0.url) }
         var options = SyncDaemon.Options(peers: addresses, endpoints: real.client.endpoints, stateFile: state)
         options.batchSize = batchSize
         options.wholePause = wholePause
@@ -55,7 +55,7 @@ struct SyncFixture {
     }
 
     func titles() async throws -> Set<String> {
-        let answer = try await real.client.send(APIRequest(method: "GET", target: "/api/v1/export")).response
+        let answer = try await real.client.send(ClientRequest(method: "GET", target: "/api/v1/export")).response
         let rows = try JSONValue.parse(answer.bodyBytes)["memories"]?.arrayValue ?? []
         return Set(rows.compactMap { $0["title"]?.stringValue })
     }
@@ -65,7 +65,7 @@ struct SyncFixture {
     /// Any request to the node, which has to succeed.
     @discardableResult
     func ask(_ method: String, _ target: String, _ body: JSONValue? = nil) async throws -> JSONValue {
-        let request = APIRequest(
+        let request = ClientRequest(
             method: method, target: target, body: body?.encoded(),
             idempotencyKey: method == "GET" ? nil : IdempotencyKey.random())
         let answer = try await real.client.send(request).response

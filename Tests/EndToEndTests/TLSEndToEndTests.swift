@@ -1,6 +1,6 @@
 import Client
+import ClusterTools
 import Foundation
-import Operations
 import TestCertificates
 import Testing
 
@@ -57,7 +57,7 @@ import Testing
                 environment: ["SSL_CERT_FILE": "/none", "SSL_CERT_DIR": "/nowhere"], ["--segment-bytes", "16777216"])
             let url = "https://localhost:\(subscriber.client.endpoints[0].port)/hook"
             let made = try await node.client.sendOnce(
-                APIRequest(
+                ClientRequest(
                     method: "POST", target: "/api/v1/subscriptions",
                     headers: [.init("Content-Type", "application/json")], body: Array(#"{"url":"\#(url)"}"#.utf8)),
                 to: 0, timeoutMilliseconds: 20_000)

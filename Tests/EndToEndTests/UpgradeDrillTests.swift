@@ -1,5 +1,5 @@
+import ClusterTools
 import Foundation
-import Operations
 import Testing
 
 /// The drill that brings a cluster to another build, with real processes. The other build is this one behind a script, so

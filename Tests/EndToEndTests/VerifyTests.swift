@@ -1,7 +1,7 @@
 import CSQLite
 import Client
+import ClusterTools
 import Foundation
-import Operations
 import Testing
 
 /// `mneme cluster verify` against real nodes: equal under load, and a row that somebody changed behind a node's back named.
@@ -22,7 +22,7 @@ import Testing
                 try await group.waitForAll()
             }
             last = try await real.store("the last", through: 0)
-            let few = await #expect(throws: OperationsError.self) {
+            let few = await #expect(throws: ToolError.self) {
                 try await DigestComparison([real.cluster.endpoints[1]]).run(content: false)
             }
             #expect(few?.description.contains("3 members and 1 endpoints were named") == true)

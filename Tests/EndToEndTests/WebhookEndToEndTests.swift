@@ -1,7 +1,7 @@
 import Client
+import ClusterTools
 import Foundation
 import JSON
-import Operations
 import Synchronization
 import Testing
 
@@ -18,7 +18,7 @@ import Testing
         try await RealCluster.run(nodes: 3) { real in
             let subscription = #"{"url":"http://127.0.0.1:\#(receiver.port)/hook","secret":"\#(Self.secret)"}"#
             let made = try await real.client.sendOnce(
-                APIRequest(
+                ClientRequest(
                     method: "POST", target: "/api/v1/subscriptions",
                     headers: [.init("Content-Type", "application/json")], body: Array(subscription.utf8)),
                 to: 0, timeoutMilliseconds: 20_000)
@@ -51,7 +51,7 @@ import Testing
 
             // The log was told of each once, whoever sent it and however often.
             try await real.until("everything is settled") {
-                let answer = try await real.client.send(APIRequest(method: "GET", target: "/api/v1/subscriptions"))
+                let answer = try await real.client.send(ClientRequest(method: "GET", target: "/api/v1/subscriptions"))
                 let rows = try JSONValue.parse(answer.response.bodyText)["subscriptions"]?.arrayValue
                 let row = try #require(rows?.first)
                 #expect(row["failure_count"] == 0)

@@ -58,8 +58,8 @@ import Testing
     /// Small limits, so that sessions both expire and are pushed out.
     static var options: StoreOptions {
         var options = StoreOptions()
-        options.sessionTTLSeconds = 120
-        options.sessionRowsMax = 6
+        options.outcomeTTLSeconds = 120
+        options.outcomeRowsMax = 6
         return options
     }
 

@@ -56,7 +56,7 @@ import VectorIndex
         let wanted = try Self.ask(test).wantedTexts
         #expect(wanted.count == many.count && Set(wanted).count == many.count)
         let brought = Dictionary(uniqueKeysWithValues: wanted.map { ($0, [Float]([0, 1, 0, 0])) })
-        for ranking in [RecallQuery.Ranking.vector, .compat, .standard] {
+        for ranking in [RecallQuery.Ranking.vector, .compat, .default] {
             let found = try Self.ask(test, brought, ranking: ranking).hits.map(\.memory.id)
             #expect(found.count == many.count + 1 && Set(found) == Set(many + ["whole"]), "\(ranking)")
         }

@@ -11,7 +11,7 @@ import Testing
     }
 
     @Test func `common words cost no more than the bounds say, and rare ones are found among them`() throws {
-        let test = try StandardRecallTests.store()
+        let test = try DefaultRecallTests.store()
         try test.apply(
             (0..<3_000).map { envelope(.store(StateMachineTests.storing("m\($0)", content: "common word \($0 % 7)"))) })
         try test.apply(.store(StateMachineTests.storing("rare", content: "common zephyr")))
@@ -23,7 +23,7 @@ import Testing
     func `a rare number finds its row, however long that is, before a rare form of a common word`()
         throws
     {
-        let test = try StandardRecallTests.store()
+        let test = try DefaultRecallTests.store()
         let talk = "The weather looked dreadful again, at least that is what the radio said, and nobody minded much. "
         try test.apply(
             (0..<200).map { number in
@@ -35,7 +35,7 @@ import Testing
         try test.apply(.store(StateMachineTests.storing("form", content: "I stopped working")))
         try test.apply(
             .store(StateMachineTests.storing("answer", content: talk + "Aiko opened WEB-4435 then. " + talk + talk)))
-        for ranking in [RecallQuery.Ranking.keyword, .standard] {
+        for ranking in [RecallQuery.Ranking.keyword, .default] {
             var query = RecallQuery(context: "Who works on WEB-4435?", limit: 3)
             query.ranking = ranking
             #expect(try Self.ids(test, query).first == "answer", "\(ranking)")
@@ -44,7 +44,7 @@ import Testing
 
     @Test func `the forms of a word are one word, in a question as in a row`() throws {
         #expect(RecallTerms("who deployed the deploy script").terms.map(\.word) == ["deployed", "script"])
-        let test = try StandardRecallTests.store()
+        let test = try DefaultRecallTests.store()
         for (id, content) in [
             ("a", "deploy deploys deployed"), ("b", "one"), ("c", "two"), ("d", "three"), ("e", "four"),
         ] {
@@ -58,7 +58,7 @@ import Testing
     }
 
     @Test func `how common a word is, is known from its newest rows`() throws {
-        let test = try StandardRecallTests.store()
+        let test = try DefaultRecallTests.store()
         try test.apply(
             (0..<400).map { envelope(.store(StateMachineTests.storing("m\($0)", content: $0 % 4 == 0 ? "für" : "x"))) })
         let counts = try test.read { reader throws(StoreError) in
@@ -73,7 +73,7 @@ import Testing
     }
 
     @Test func `how common a word is does not depend on how many rows were there before`() throws {
-        let test = try StandardRecallTests.store()
+        let test = try DefaultRecallTests.store()
         try test.apply((0..<3_000).map { envelope(.store(StateMachineTests.storing("m\($0)", content: "x"))) })
         try test.apply((0..<2_900).map { envelope(.delete(DeleteCommand(id: "m\($0)"))) })
         try test.apply(
@@ -88,7 +88,7 @@ import Testing
         "who called at 10:30", "what does parse(tree) do", "is the host db1:8080 up", #"who said "10:30"?"#,
     ])
     func `what stands between the parts of a word is no reason not to find it`(_ context: String) throws {
-        let test = try StandardRecallTests.store()
+        let test = try DefaultRecallTests.store()
         try test.apply(
             (0..<9).map { envelope(.store(StateMachineTests.storing("m\($0)", content: "called at \($0):15"))) })
         try test.apply(
@@ -100,14 +100,14 @@ import Testing
         "lantern/lamp?", "Where's the lantern\u{2014}the red one?", "Well\u{2026}lantern", "lantern,torch,candle",
     ])
     func `words that only the question joins are found one by one`(_ context: String) throws {
-        let test = try StandardRecallTests.store()
+        let test = try DefaultRecallTests.store()
         try test.apply((0..<9).map { envelope(.store(StateMachineTests.storing("m\($0)", content: "note \($0)"))) })
         try test.apply(.store(StateMachineTests.storing("answer", content: "Put the lantern away")))
         #expect(try Self.ids(test, RecallQuery(context: context, limit: 3)) == ["answer"])
     }
 
     @Test func `characters that show nothing hide no word, whether they belong to it or were pasted`() throws {
-        let test = try StandardRecallTests.store()
+        let test = try DefaultRecallTests.store()
         try test.apply(.store(StateMachineTests.storing("persian", content: "قهوه می\u{200C}خواهم")))
         try test.apply(.store(StateMachineTests.storing("plain", content: "the lighthouse")))
         #expect(try Self.ids(test, RecallQuery(context: "می\u{200C}خواهم", limit: 3)) == ["persian"])
@@ -139,7 +139,7 @@ import Testing
             RecallTerms(talk + "2026-03-09").terms.map(\.forms.first) == [
                 "start", "10:30", "fore\u{302}t", "2026-03-09",
             ])
-        let test = try StandardRecallTests.store()
+        let test = try DefaultRecallTests.store()
         try test.apply((0..<9).map { envelope(.store(StateMachineTests.storing("m\($0)", content: "note \($0)"))) })
         try test.apply(.store(StateMachineTests.storing("other", content: "dentist 2026-09-03")))
         try test.apply(.store(StateMachineTests.storing("answer", content: "a lantern")))
@@ -152,7 +152,7 @@ import Testing
 
     @Test func `a script that the index cuts at its vowels is looked for as it stands, within the same bounds`() throws
     {
-        let test = try StandardRecallTests.store()
+        let test = try DefaultRecallTests.store()
         try test.apply((0..<9).map { envelope(.store(StateMachineTests.storing("m\($0)", content: "กา \($0)"))) })
         try test.apply(.store(StateMachineTests.storing("answer", content: "กินข้าว")))
         #expect(try Self.ids(test, RecallQuery(context: "กินข้าว", limit: 3)) == ["answer"])
@@ -162,7 +162,7 @@ import Testing
     }
 
     @Test func `a word that stands nowhere, of many parts, weighs no more than another one`() throws {
-        let test = try StandardRecallTests.store()
+        let test = try DefaultRecallTests.store()
         try test.apply((0..<99).map { envelope(.store(StateMachineTests.storing("m\($0)", content: "note \($0)"))) })
         try test.apply(.store(StateMachineTests.storing("answer", content: "the deployment failed")))
         func score(_ context: String) throws -> Double? {
@@ -175,7 +175,7 @@ import Testing
     }
 
     @Test func `filters find the old rows of a common word, and common words where the rare ones do not pass`() throws {
-        let test = try StandardRecallTests.store()
+        let test = try DefaultRecallTests.store()
         try test.apply(
             (0..<5_000).map { number in
                 envelope(
@@ -196,7 +196,7 @@ import Testing
     @Test func `a rare word is found in an old row, beside new rows of a common one and behind a tag like the wanted`()
         throws
     {
-        let test = try StandardRecallTests.store()
+        let test = try DefaultRecallTests.store()
         let alike = try #require(
             (0..<2_000).map { "tag\($0)" }.first { RowDirectory.tagBit($0) == RowDirectory.tagBit("wanted") })
         func store(_ count: Int, _ name: String, _ content: String, tags: [String] = []) throws {
@@ -216,7 +216,7 @@ import Testing
     }
 
     @Test func `of equally good memories the newest are chosen, whatever the limit`() throws {
-        let test = try StandardRecallTests.store()
+        let test = try DefaultRecallTests.store()
         try test.apply((0..<900).map { envelope(.store(StateMachineTests.storing("m\($0)", content: "deploy"))) })
         for limit in [3, 50] {
             let ids = try Self.ids(test, RecallQuery(context: "deploy", limit: limit))

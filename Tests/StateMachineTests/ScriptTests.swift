@@ -29,7 +29,7 @@ import Testing
 
     /// Among a thousand that have nothing to do with them.
     private static func store() throws -> TestStore {
-        let test = try StandardRecallTests.store()
+        let test = try DefaultRecallTests.store()
         let words = [
             "garden", "bicycle", "notebook", "harbour", "window", "teapot", "ladder", "orange", "violin", "candle",
         ]
@@ -50,7 +50,7 @@ import Testing
             let found = try test.read { reader throws(StoreError) in
                 let search = try reader.search(SearchQuery(text: each.question), now: time(0)).map(\.id)
                 var recall: [String?] = []
-                for ranking in [RecallQuery.Ranking.standard, .keyword, .compat] {
+                for ranking in [RecallQuery.Ranking.default, .keyword, .compat] {
                     var query = RecallQuery(context: each.question, limit: 5)
                     query.ranking = ranking
                     recall.append(try reader.recall(query, now: time(0)).hits.first?.memory.id)

@@ -37,7 +37,7 @@ import Testing
 
     @Test func `outcomes expire by logged time, never by a clock`() throws {
         var options = StoreOptions()
-        options.sessionTTLSeconds = 100
+        options.outcomeTTLSeconds = 100
         let test = try TestStore(options: options)
         func set(_ value: UInt8, at seconds: Int64) throws -> Outcome {
             try test.apply(.setRegister(SetRegisterCommand(key: "r", value: [value])), at: seconds, key: "k")
@@ -50,7 +50,7 @@ import Testing
 
     @Test func `expired keys beyond the work of one command are treated as gone`() throws {
         var options = StoreOptions()
-        options.sessionTTLSeconds = 100
+        options.outcomeTTLSeconds = 100
         let test = try TestStore(options: options)
         for number in 0..<60 {
             try test.apply(.setRegister(SetRegisterCommand(key: "r", value: [])), at: 0, key: "k\(number)")
@@ -66,7 +66,7 @@ import Testing
 
     @Test func `kept outcomes are bounded in rows and in bytes, oldest first`() throws {
         var options = StoreOptions()
-        options.sessionRowsMax = 5
+        options.outcomeRowsMax = 5
         let rows = try TestStore(options: options)
         for number in 0..<9 {
             try rows.apply(.setRegister(SetRegisterCommand(key: "r", value: [])), key: "k\(number)")
@@ -78,8 +78,8 @@ import Testing
             try rows.apply(.setRegister(SetRegisterCommand(key: "r", value: [])), key: "k3")
                 == .registerSet(version: 11))
 
-        options.sessionRowsMax = 1_000
-        options.sessionBytesMax = 4_000
+        options.outcomeRowsMax = 1_000
+        options.outcomeBytesMax = 4_000
         let bytes = try TestStore(options: options)
         for number in 0..<20 {
             let content = String(repeating: "x", count: 900)
@@ -98,10 +98,10 @@ import Testing
         let test = try TestStore()
         test.store.close()
         var options = StoreOptions()
-        options.sessionTTLSeconds = 5
+        options.outcomeTTLSeconds = 5
         let error = #expect(throws: StoreError.self) {
             try MemoryStore.open(directory: test.directory.path, options: options)
         }
-        #expect(error?.description.contains("sessionTTLSeconds 86400, not 5") == true)
+        #expect(error?.description.contains("outcomeTTLSeconds 86400, not 5") == true)
     }
 }

@@ -16,18 +16,18 @@ import Testing
     @Test func `the tables come with the entry that raises the level, once, and stay through a restart`() throws {
         let test = try Self.store(level: 1)
         try test.apply(.store(storing("a")))
-        #expect(test.store.featureLevel() < FeatureLevel.tables)
+        #expect(test.store.featureLevel() < FeatureLevel.baseline)
         #expect(try test.read { reader throws(StoreError) in try reader.links(of: "a") } == [])
         let raise = LogCommand(index: 3, term: 1, kind: .configuration(featureLevel: 2), command: [2])
         let again = LogCommand(index: 4, term: 1, kind: .configuration(featureLevel: 2), command: [3])
         _ = try test.store.apply([raise, again])
-        #expect(test.store.featureLevel() == FeatureLevel.tables)
+        #expect(test.store.featureLevel() == FeatureLevel.baseline)
         #expect(
             try test.apply(
                 .link(LinkCommand(key: LinkKey(sourceID: "a", targetID: "x", relation: "related_to"), at: time(0))))
                 == .refused(.memoryMissing, detail: "x"))
         try test.reopen()
-        #expect(test.store.featureLevel() == FeatureLevel.tables)
+        #expect(test.store.featureLevel() == FeatureLevel.baseline)
         #expect(try test.memory("a")?.id == "a")
     }
 

@@ -57,7 +57,7 @@ import Testing
     }
 
     @Test func `whatever stands in a text is found by its words`() throws {
-        let test = try StandardRecallTests.store()
+        let test = try DefaultRecallTests.store()
         let alphabet = Array("abzAÉ0 9+#:-/\"{}()*._'’é\u{301}ßﬁΣςйЁ部署环境カﾞさ한국배ประชุมไทยक्षि٣ＡＢ\u{200D}🚀✓\n\t\r")
         var random = SeededGenerator(state: 7)
         let cutter = WordCutter()

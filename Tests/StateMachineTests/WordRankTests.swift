@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct WordRankTests {
     @Test func `a text that is read has the rank that the index gives its row`() throws {
-        let test = try StandardRecallTests.store()
+        let test = try DefaultRecallTests.store()
         let texts = [
             "the train leaves at 10:30, not at 10:45", "10 30 10:30 10:30", "10:10:30",
             "Café CAFÉ cafe\u{301} caf\u{e9}s",
@@ -54,9 +54,9 @@ import Testing
     }
 
     @Test func `what is near in meaning has its words, though many newer rows hold them as well`() throws {
-        let test = try StandardRecallTests.store()
+        let test = try DefaultRecallTests.store()
         try test.apply([
-            StandardRecallTests.storing(
+            DefaultRecallTests.storing(
                 StateMachineTests.storing("old", content: "deploy window", namespace: "old"), [1, 1, 0, 0])
         ])
         try Self.store(test, 300, "new", "deploy window")
@@ -67,7 +67,7 @@ import Testing
     }
 
     @Test func `rows that a rare word found are judged by the common ones as well`() throws {
-        let test = try StandardRecallTests.store()
+        let test = try DefaultRecallTests.store()
         try Self.store(test, 1, "both", "zephyr deploy")
         try Self.store(test, 3_400, "common", "deploy notes")
         try Self.store(test, 3_600, "other", "other notes")
@@ -80,7 +80,7 @@ import Testing
     }
 
     @Test func `texts are read within a bound, and what is left keeps the rank that it was found by`() throws {
-        let test = try StandardRecallTests.store()
+        let test = try DefaultRecallTests.store()
         try Self.store(test, 3_400, "common", "deploy notes")
         try Self.store(test, 3_600, "other", "other notes")
         try Self.store(test, 30, "long", "zephyr deploy " + String(repeating: "other ", count: 10_000))

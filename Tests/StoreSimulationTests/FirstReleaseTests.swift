@@ -53,8 +53,8 @@ import Testing
         let now = try #require(answers.objectValue?["export"]?.objectValue?["exported_at"]?.stringValue)
         let found = try store.read { reader throws(StoreError) in
             (
-                memories: try reader.exported(rows: try reader.exportOrder(now: now)),
-                links: try reader.exportLinks(now: now),
+                memories: try reader.selectLive(now: now).cursor.next(reader, .max).rows,
+                links: try StoreReader.liveLinks(now: now).next(reader, .max).rows,
                 archive: try reader.archived(namespace: nil, limit: 100, offset: 0),
                 pending: try reader.pendingActions(status: nil, limit: 100),
                 search: try reader.search(SearchQuery(text: "lantern"), now: now)

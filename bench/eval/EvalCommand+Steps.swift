@@ -2,9 +2,9 @@
 ///
 /// Owns: what is printed when. Must never: measure a mode after another one has changed the store.
 import Client
+import ClusterTools
 import Foundation
 import JSON
-import Operations
 
 extension EvalCommand {
     struct MadeSet: Sendable {

@@ -3,9 +3,9 @@
 /// Owns: the arguments and the order of the steps. Must never: leave a node behind that it started.
 import ArgumentParser
 import Client
+import ClusterTools
 import Foundation
 import JSON
-import Operations
 
 @main
 struct EvalCommand: AsyncParsableCommand {

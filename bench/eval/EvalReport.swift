@@ -1,9 +1,9 @@
+import ClusterTools
 /// The result as tables for people and as JSON for programs.
 ///
 /// Owns: their layout. Must never: round before it compares.
 import Foundation
 import JSON
-import Operations
 
 struct EvalReport: Sendable {
     var fingerprint: String

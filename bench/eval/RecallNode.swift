@@ -41,7 +41,7 @@ struct RecallNode: Sendable {
 
     /// Refuses a store that has memories: their answers would count against the set's.
     func requireEmptyStore() async throws {
-        let answer = try await client.send(APIRequest(method: "GET", target: "/api/v1/memories?limit=1"))
+        let answer = try await client.send(ClientRequest(method: "GET", target: "/api/v1/memories?limit=1"))
         let document = try parsed(answer, "list")
         guard document["memories"]?.arrayValue?.isEmpty == true else {
             throw EvalError("the store at \(answer.endpoint) is not empty; give the evaluation a store of its own")
@@ -52,7 +52,7 @@ struct RecallNode: Sendable {
     func waitForVectors() async throws {
         let deadline = ContinuousClock.now + .seconds(1_800)
         while true {
-            let answer = try await client.send(APIRequest(method: "GET", target: "/cluster/v1/status"))
+            let answer = try await client.send(ClientRequest(method: "GET", target: "/cluster/v1/status"))
             let document = try parsed(answer, "status")
             guard let count = document["vectors"]?["count"]?.integerValue,
                 let memories = document["vectors"]?["memories"]?.integerValue, count < memories
@@ -72,7 +72,7 @@ struct RecallNode: Sendable {
             var body = JSONObject()
             body["memories"] = .array(batch.map { .object($0.json) })
             let answer = try await client.send(
-                APIRequest(
+                ClientRequest(
                     method: "POST", target: "/api/v1/import", body: JSONValue.object(body).encoded(),
                     idempotencyKey: IdempotencyKey.random()))
             let document = try parsed(answer, "import")
@@ -92,7 +92,7 @@ struct RecallNode: Sendable {
             body["touch"] = .bool(touches)
             if explains { body["explain"] = .bool(true) }
         }
-        let request = APIRequest(method: "POST", target: "/api/v1/recall", body: JSONValue.object(body).encoded())
+        let request = ClientRequest(method: "POST", target: "/api/v1/recall", body: JSONValue.object(body).encoded())
         let began = ContinuousClock.now
         let answer = try await client.sendOnce(request, to: 0)
         let (seconds, attoseconds) = (ContinuousClock.now - began).components

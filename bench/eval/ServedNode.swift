@@ -2,8 +2,8 @@
 ///
 /// Owns: starting it, learning its port, ending it, removing its files. Must never: leave it running.
 import Client
+import ClusterTools
 import Foundation
-import Operations
 
 struct ServedNode: Sendable {
     let endpoint: Endpoint

@@ -1,5 +1,7 @@
+import API
+import HTTP
 import JSON
-import Server
+import Operations
 import StateMachine
 
 /// Requests to every route: bodies with wrong types, missing and doubled members, depths and lengths around the limits, cut
@@ -19,7 +21,9 @@ public struct BodyFuzzer: Fuzzer {
     public init() throws {
         let service = try FuzzStore()
         self.service = service
-        api = MemoryAPI(service: service, options: APIOptions(clockNanoseconds: { 1_767_323_045_000_000_000 }))
+        api = MemoryAPI(
+            MemoryOperations(
+                service: service, options: OperationOptions(clockNanoseconds: { 1_767_323_045_000_000_000 })))
     }
 
     public mutating func attempt(_ random: inout FuzzRandom) async -> String? {

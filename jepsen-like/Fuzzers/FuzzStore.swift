@@ -1,5 +1,5 @@
 import Foundation
-import Server
+import Service
 import StateMachine
 import Synchronization
 

@@ -38,7 +38,7 @@ public struct QueryFuzzer: Fuzzer {
                 case 1, 2:
                     var query = RecallQuery(
                         context: text, namespace: namespace, tags: tag.map { [$0] } ?? [], asAgent: asAgent)
-                    query.ranking = which == 1 ? .compat : .standard
+                    query.ranking = which == 1 ? .compat : .default
                     _ = try reader.recall(query, now: now)
                 default:
                     _ = try reader.similarTitles(title: text, namespace: namespace ?? "global", limit: 5)

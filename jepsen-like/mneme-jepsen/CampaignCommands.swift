@@ -2,8 +2,8 @@
 ///
 /// Owns: which runs.
 import ArgumentParser
+import ClusterTools
 import Harness
-import Operations
 
 struct ChaosCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

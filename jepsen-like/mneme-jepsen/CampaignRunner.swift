@@ -2,10 +2,10 @@
 ///
 /// Owns: the table on the terminal and its Markdown.
 import ArgumentParser
+import ClusterTools
 import Foundation
 import Harness
 import Judges
-import Operations
 
 struct CampaignRunner {
     let common: CommonOptions

@@ -2,8 +2,8 @@
 ///
 /// Owns: which cases, and how they are told.
 import ArgumentParser
+import ClusterTools
 import Harness
-import Operations
 
 struct CasesCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -2,10 +2,10 @@
 ///
 /// Owns: the choice of judges for histories that do not say what they are.
 import ArgumentParser
+import ClusterTools
 import Foundation
 import Harness
 import Judges
-import Operations
 
 struct CheckCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -2,9 +2,9 @@
 ///
 /// Owns: finding the executable under test and the preload libraries, and the directory of results.
 import ArgumentParser
+import ClusterTools
 import Foundation
 import Harness
-import Operations
 
 struct CommonOptions: ParsableArguments {
     @Option(help: "Executable of the nodes. (default: mneme beside this program)")

@@ -2,8 +2,8 @@
 ///
 /// Owns: the command line. Must never: hold knowledge of databases, faults or judges.
 import ArgumentParser
+import ClusterTools
 import Harness
-import Operations
 
 @main
 struct MnemeJepsen: AsyncParsableCommand {

@@ -2,9 +2,9 @@
 ///
 /// Owns: attempts and their time. An attempt is as many runs as fit its time; it counts as caught when one of them is red.
 import ArgumentParser
+import ClusterTools
 import Harness
 import Judges
-import Operations
 
 struct MutantsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

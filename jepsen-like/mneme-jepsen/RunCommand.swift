@@ -2,8 +2,8 @@
 ///
 /// Owns: its flags and what is printed.
 import ArgumentParser
+import ClusterTools
 import Harness
-import Operations
 
 struct RunCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

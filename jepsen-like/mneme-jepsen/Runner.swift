@@ -2,10 +2,10 @@
 ///
 /// Owns: the lines on the terminal.
 import ArgumentParser
+import ClusterTools
 import Foundation
 import Harness
 import Judges
-import Operations
 
 enum Runner {
     /// - Throws: `ExitCode` after an interruption, or when the harness itself failed.

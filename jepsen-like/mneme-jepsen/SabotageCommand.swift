@@ -2,9 +2,9 @@
 ///
 /// Owns: the runs in which each way would show if anything did.
 import ArgumentParser
+import ClusterTools
 import Harness
 import Judges
-import Operations
 
 struct SabotageCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

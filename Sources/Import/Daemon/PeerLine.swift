@@ -1,82 +1,40 @@
-/// Requests to one node of v0.6.3 over a connection that is kept.
-///
-/// A peer may close an idle connection just as it is reused. Only in that case is a request sent again, which is
-/// harmless because these requests are idempotent.
+/// The requests of `mneme sync-daemon` to one node of v0.6.3, which may hear any of them twice.
 import Client
+import ClusterTools
 import NIOCore
 import NIOPosix
-import Operations
 import TLS
 
-actor PeerLine {
-    /// This is the timeout that v0.6.3 uses.
+struct PeerLine: Sendable {
+    /// As patient as v0.6.3.
     private static let timeoutMilliseconds: Int64 = 30_000
     private static let answerBytesMax = 1 << 30
 
-    private let peer: PeerAddress
-    private let tls: TLSContext
+    private let peer: SyncPeer
     private let agentID: String
     private let apiKey: String?
-    private let loop: any EventLoop
-    private let trouble = TLSTrouble()
-    private var open: HTTPConnection?
+    private let connection: KeptConnection
 
-    init(_ peer: PeerAddress, tls: TLSContext, agentID: String, apiKey: String?) {
+    init(_ peer: SyncPeer, tls: TLSContext, agentID: String, apiKey: String?) {
         self.peer = peer
-        self.tls = tls
         self.agentID = agentID
         self.apiKey = apiKey
-        loop = MultiThreadedEventLoopGroup.singleton.next()
+        connection = KeptConnection(
+            to: peer.endpoint, security: peer.isTLS ? (tls, peer.endpoint.host) : nil,
+            responseBytesMax: Self.answerBytesMax, on: MultiThreadedEventLoopGroup.singleton.next())
     }
 
-    func send(_ method: String, _ target: String, body: [UInt8]? = nil) async throws(OperationsError) -> HTTPResponse {
-        var headers = [APIRequest.Header("X-Agent-Id", agentID), APIRequest.Header("X-Peer-Id", agentID)]
-        if let apiKey { headers.append(APIRequest.Header("X-API-Key", apiKey)) }
-        let request = APIRequest(method: method, target: peer.path + target, headers: headers, body: body)
-        let bytes: ByteBuffer
-        do throws(ClientError) { bytes = try request.encoded(for: peer.endpoint) } catch {
-            throw OperationsError("\(error)")
-        }
-        let wasOpen = open?.isActive ?? false
-        do throws(ExchangeError) { return try await exchange(bytes) } catch {
-            guard wasOpen, !Task.isCancelled, case .closed = error else { throw failure(error) }
-        }
-        do throws(ExchangeError) { return try await exchange(bytes) } catch { throw failure(error) }
-    }
-
-    private func failure(_ error: ExchangeError) -> OperationsError {
-        OperationsError(trouble.take().map { "\($0)" } ?? "\(error)")
-    }
-
-    private func exchange(_ bytes: ByteBuffer) async throws(ExchangeError) -> HTTPResponse {
-        let connection = try await connection()
+    func send(_ method: String, _ target: String, body: [UInt8]? = nil) async throws(ToolError) -> HTTPResponse {
+        var headers = [ClientRequest.Header("X-Agent-Id", agentID), ClientRequest.Header("X-Peer-Id", agentID)]
+        if let apiKey { headers.append(ClientRequest.Header("X-API-Key", apiKey)) }
+        let request = ClientRequest(method: method, target: peer.path + target, headers: headers, body: body)
         do {
-            return try await connection.exchange(bytes, timeout: .milliseconds(Self.timeoutMilliseconds)).get()
+            return try await connection.exchange(
+                request.encoded(for: peer.endpoint), timeoutMilliseconds: Self.timeoutMilliseconds)
         } catch {
-            close()
-            throw error as? ExchangeError ?? .malformed("\(error)")
+            throw ToolError("\(error)")
         }
     }
 
-    func close() {
-        open?.close()
-        open = nil
-    }
-
-    private func connection() async throws(ExchangeError) -> HTTPConnection {
-        if let open, open.isActive { return open }
-        let (tls, peer, trouble) = (tls, peer, trouble)
-        let limits = HTTPConnection.Limits(responseBytesMax: Self.answerBytesMax)
-        do {
-            let connected = try await HTTPConnection.connect(to: peer.endpoint, on: loop, limits: limits) { channel in
-                guard peer.isTLS else { return }
-                try channel.pipeline.syncOperations.addHandler(TLSHandler(client: tls, host: peer.endpoint.host))
-                try channel.pipeline.syncOperations.addHandler(trouble.handler())
-            }.get()
-            open = connected
-            return connected
-        } catch {
-            throw error as? ExchangeError ?? .connectFailed("\(error)")
-        }
-    }
+    func close() async { await connection.close() }
 }

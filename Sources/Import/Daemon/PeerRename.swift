@@ -3,15 +3,15 @@
 /// The old row is deleted and the new one sent, followed by the links that the deletion removed. The peer's row is
 /// never deleted if it is newer than ours or already has the same name.
 import Client
+import ClusterTools
 import JSON
-import Operations
 
 struct PeerRename {
     let connection: PeerLine
     let delivery: RowDelivery
 
     /// - Returns: false when this is not why the peer skipped the row.
-    func carryOut(_ row: SharedRow) async throws(OperationsError) -> Bool {
+    func carryOut(_ row: SharedRow) async throws(ToolError) -> Bool {
         let answer = try await connection.send("GET", "/api/v1/memories/" + QueryString.percentEncoded(row.id))
         guard answer.status == 200 else { return false }
         let document = try PeerSync.document(answer, "/api/v1/memories")
@@ -29,7 +29,7 @@ struct PeerRename {
         return true
     }
 
-    private func tell(_ list: String, _ items: [JSONValue]) async throws(OperationsError) {
+    private func tell(_ list: String, _ items: [JSONValue]) async throws(ToolError) {
         guard !items.isEmpty else { return }
         let body = JSONValue.object(
             JSONObject([
@@ -37,7 +37,7 @@ struct PeerRename {
             ]))
         let answer = try await connection.send("POST", "/api/v1/sync/push", body: body.encoded())
         guard answer.status == 200 else {
-            throw OperationsError("answered \(answer.status) to \(list): \(answer.bodyText.prefix(300))")
+            throw ToolError("answered \(answer.status) to \(list): \(answer.bodyText.prefix(300))")
         }
     }
 }

@@ -3,8 +3,8 @@
 /// A row is never sent back to where it came from. A row that one side refuses is reported once and tried again after a
 /// restart.
 import Client
+import ClusterTools
 import JSON
-import Operations
 
 struct PeerSync {
     struct Result: Sendable {
@@ -12,7 +12,7 @@ struct PeerSync {
         var pushed = 0
     }
 
-    private let peer: PeerAddress
+    private let peer: SyncPeer
     private let options: SyncDaemon.Options
     private let client: MemoryClient
     private let ledger: SyncLedger
@@ -25,7 +25,7 @@ struct PeerSync {
     private var refusedByPeer: Set<Int64> = []
 
     init(
-        _ peer: PeerAddress, options: SyncDaemon.Options, client: MemoryClient, ledger: SyncLedger,
+        _ peer: SyncPeer, options: SyncDaemon.Options, client: MemoryClient, ledger: SyncLedger,
         connection: PeerLine, remark: @escaping @Sendable (String) -> Void
     ) {
         self.peer = peer
@@ -38,37 +38,37 @@ struct PeerSync {
         pushes = ReadCourse(wholePause: options.wholePause)
     }
 
-    mutating func cycle() async throws(OperationsError) -> Result {
+    mutating func cycle() async throws(ToolError) -> Result {
         var result = Result()
         // Asked each time: another cluster may answer at these endpoints by now, and it knows nothing of these rows.
         let line = try await ledger.line(cluster: clusterID(), peer: peer)
         try await pull(line, &result)
         let earliest = await ledger.takeEarliest(line)
-        do throws(OperationsError) { try await push(line, earliest: earliest, &result) } catch {
+        do throws(ToolError) { try await push(line, earliest: earliest, &result) } catch {
             await ledger.hasNews(since: earliest, line)
             throw error
         }
         return result
     }
 
-    private func clusterID() async throws(OperationsError) -> String {
+    private func clusterID() async throws(ToolError) -> String {
         do throws(ClientError) { return try await client.members().clusterID } catch {
-            throw OperationsError("the cluster: \(error)")
+            throw ToolError("the cluster: \(error)")
         }
     }
 
     // MARK: from the peer
 
-    private mutating func pull(_ line: SyncLedger.Line, _ result: inout Result) async throws(OperationsError) {
+    private mutating func pull(_ line: SyncLedger.Line, _ result: inout Result) async throws(ToolError) {
         var reading = pulls.begin()
         let connection = connection
         var pages = RowPages(since: reading.since, rowsWanted: options.batchSize, peer: options.agentID) {
-            target async throws(OperationsError) in
+            target async throws(ToolError) in
             try Self.document(try await connection.send("GET", target), target)
         }
         let client = client
         let delivery = RowDelivery(sender: options.agentID, rowsWanted: options.batchSize) {
-            body async throws(OperationsError) in try await Self.post(body, to: client)
+            body async throws(ToolError) in try await Self.post(body, to: client)
         }
         while let rows = try await pages.next() {
             reading.saw(rows)
@@ -91,15 +91,15 @@ struct PeerSync {
 
     private mutating func push(
         _ line: SyncLedger.Line, earliest: Int64, _ result: inout Result
-    ) async throws(OperationsError) {
+    ) async throws(ToolError) {
         var reading = pushes.begin(earliest: earliest)
         let client = client
         var pages = RowPages(since: reading.since, rowsWanted: options.batchSize, peer: options.agentID) {
-            target async throws(OperationsError) in try await Self.ask(target, of: client)
+            target async throws(ToolError) in try await Self.ask(target, of: client)
         }
         let connection = connection
         let delivery = RowDelivery(sender: options.agentID, rowsWanted: options.batchSize) {
-            body async throws(OperationsError) in try await connection.send("POST", "/api/v1/sync/push", body: body)
+            body async throws(ToolError) in try await connection.send("POST", "/api/v1/sync/push", body: body)
         }
         while let rows = try await pages.next() {
             reading.saw(rows)
@@ -122,7 +122,7 @@ struct PeerSync {
     /// What has expired is about to be collected on its side, and would come to the other as something new.
     private func news(
         among rows: [SharedRow], of side: SyncLedger.Side, _ line: SyncLedger.Line, without refused: Set<Int64>
-    ) async throws(OperationsError) -> [SharedRow] {
+    ) async throws(ToolError) -> [SharedRow] {
         let now = RowTime.now()
         let living = rows.filter { !$0.isExpired(at: now) && !refused.contains($0.version) }
         return try await ledger.news(among: living, of: side, line)
@@ -130,34 +130,34 @@ struct PeerSync {
 
     private static func name(_ row: SharedRow) -> String { "'\(row.title)' (\(row.id))" }
 
-    private static func post(_ body: [UInt8], to client: MemoryClient) async throws(OperationsError) -> HTTPResponse {
+    private static func post(_ body: [UInt8], to client: MemoryClient) async throws(ToolError) -> HTTPResponse {
         // The route does without the key, as merging a row twice changes nothing; the client wants one to try again.
-        let request = APIRequest(
+        let request = ClientRequest(
             method: "POST", target: "/api/v1/sync/push", body: body, idempotencyKey: IdempotencyKey.random())
         do throws(ClientError) { return try await client.send(request).response } catch {
-            throw OperationsError("the cluster: \(error)")
+            throw ToolError("the cluster: \(error)")
         }
     }
 
-    static func ask(_ target: String, of client: MemoryClient) async throws(OperationsError) -> JSONValue {
+    static func ask(_ target: String, of client: MemoryClient) async throws(ToolError) -> JSONValue {
         let answer: HTTPResponse
         do throws(ClientError) {
-            answer = try await client.send(APIRequest(method: "GET", target: target)).response
+            answer = try await client.send(ClientRequest(method: "GET", target: target)).response
         } catch {
-            throw OperationsError("the cluster: \(error)")
+            throw ToolError("the cluster: \(error)")
         }
-        do throws(OperationsError) { return try document(answer, target) } catch {
-            throw OperationsError("the cluster \(error)")
+        do throws(ToolError) { return try document(answer, target) } catch {
+            throw ToolError("the cluster \(error)")
         }
     }
 
-    static func document(_ answer: HTTPResponse, _ target: String) throws(OperationsError) -> JSONValue {
+    static func document(_ answer: HTTPResponse, _ target: String) throws(ToolError) -> JSONValue {
         let path = target.prefix { $0 != "?" }
         guard answer.status == 200 else {
-            throw OperationsError("answered \(answer.status) to GET \(path): \(answer.bodyText.prefix(300))")
+            throw ToolError("answered \(answer.status) to GET \(path): \(answer.bodyText.prefix(300))")
         }
         do { return try JSONValue.parse(answer.bodyBytes) } catch {
-            throw OperationsError("answered what is no JSON to GET \(path): \(error)")
+            throw ToolError("answered what is no JSON to GET \(path): \(error)")
         }
     }
 }

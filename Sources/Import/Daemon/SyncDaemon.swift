@@ -2,12 +2,12 @@
 ///
 /// Each peer has its own loop, so a slow or failing peer neither delays the others nor ends the daemon.
 import Client
-import Operations
+import ClusterTools
 import TLS
 
 public struct SyncDaemon: Sendable {
     public struct Options: Sendable {
-        public var peers: [PeerAddress]
+        public var peers: [SyncPeer]
         /// The addresses of the cluster's nodes.
         public var endpoints: [Endpoint]
         public var clusterAPIKey: String?
@@ -25,7 +25,7 @@ public struct SyncDaemon: Sendable {
         public var authorityFile: String?
         public var verifiesServers = true
 
-        public init(peers: [PeerAddress], endpoints: [Endpoint], stateFile: String) {
+        public init(peers: [SyncPeer], endpoints: [Endpoint], stateFile: String) {
             self.peers = peers
             self.endpoints = endpoints
             self.stateFile = stateFile
@@ -39,9 +39,9 @@ public struct SyncDaemon: Sendable {
     private let client: MemoryClient
 
     /// - Throws: when the state file or a certificate cannot be used.
-    public init(_ options: Options, log: @escaping @Sendable (String) -> Void) throws(OperationsError) {
+    public init(_ options: Options, log: @escaping @Sendable (String) -> Void) throws(ToolError) {
         guard options.verifiesServers || options.certificateFile != nil else {
-            throw OperationsError("--insecure-skip-server-verify needs --client-cert and --client-key")
+            throw ToolError("--insecure-skip-server-verify needs --client-cert and --client-key")
         }
         self.options = options
         self.log = log
@@ -50,7 +50,7 @@ public struct SyncDaemon: Sendable {
                 authorityFile: options.authorityFile, certificateFile: options.certificateFile,
                 keyFile: options.keyFile, verifiesServer: options.verifiesServers)
         } catch {
-            throw OperationsError("\(error)")
+            throw ToolError("\(error)")
         }
         ledger = try SyncLedger(path: options.stateFile)
         client = MemoryClient(
@@ -67,7 +67,7 @@ public struct SyncDaemon: Sendable {
         }
     }
 
-    private func run(_ peer: PeerAddress) async {
+    private func run(_ peer: SyncPeer) async {
         let connection = connection(to: peer)
         // A request that waits for a peer does not hear of the cancellation, but of the end of its connection.
         await withTaskCancellationHandler {
@@ -78,11 +78,11 @@ public struct SyncDaemon: Sendable {
         await connection.close()
     }
 
-    private func run(_ peer: PeerAddress, _ sync: PeerSync) async {
+    private func run(_ peer: SyncPeer, _ sync: PeerSync) async {
         var sync = sync
         var trouble: String?
         while !Task.isCancelled {
-            do throws(OperationsError) {
+            do throws(ToolError) {
                 let result = try await sync.cycle()
                 if trouble != nil { log("\(peer): works again") }
                 trouble = nil
@@ -98,11 +98,11 @@ public struct SyncDaemon: Sendable {
         }
     }
 
-    func connection(to peer: PeerAddress) -> PeerLine {
+    func connection(to peer: SyncPeer) -> PeerLine {
         PeerLine(peer, tls: tls, agentID: options.agentID, apiKey: options.apiKey)
     }
 
-    func sync(with peer: PeerAddress, over connection: PeerLine) -> PeerSync {
+    func sync(with peer: SyncPeer, over connection: PeerLine) -> PeerSync {
         let log = log
         return PeerSync(peer, options: options, client: client, ledger: ledger, connection: connection) {
             log("\(peer): \($0)")

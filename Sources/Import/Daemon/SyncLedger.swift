@@ -3,7 +3,7 @@
 /// It holds no times: a row is new if its version is not recorded, whatever any clock says. That also keeps a deleted
 /// row from coming back, since the other side's copy is already known. Progress is kept per cluster and peer address. A
 /// row is recorded only after its receiver has answered, or a crash could lose it.
-import Operations
+import ClusterTools
 
 actor SyncLedger {
     /// Whose version of a memory is meant.
@@ -23,12 +23,12 @@ actor SyncLedger {
     /// The oldest time of what came into the cluster since its rows were last read for a line.
     private var earliest: [Line: Int64] = [:]
 
-    init(path: String) throws(OperationsError) {
+    init(path: String) throws(ToolError) {
         file = try SQLiteFile(path, .create)
         let isNew = try file.number("SELECT count(*) FROM sqlite_schema") == 0
         let owner = try file.number("PRAGMA application_id")
         guard isNew || owner == Self.applicationID else {
-            throw OperationsError("\(path) is no state file of sync-daemon")
+            throw ToolError("\(path) is no state file of sync-daemon")
         }
         try file.execute(
             """
@@ -41,11 +41,11 @@ actor SyncLedger {
             """)
     }
 
-    func line(cluster: String, peer: PeerAddress) throws(OperationsError) -> Line {
+    func line(cluster: String, peer: SyncPeer) throws(ToolError) -> Line {
         let key: [SQLiteFile.Value] = [.text(cluster), .text(peer.description)]
         try file.run("INSERT OR IGNORE INTO lines (cluster, peer) VALUES (?1, ?2)", key)
         guard let number = try file.number("SELECT number FROM lines WHERE cluster = ?1 AND peer = ?2", key) else {
-            throw OperationsError("\(file.path) does not keep what was written")
+            throw ToolError("\(file.path) does not keep what was written")
         }
         let line = Line(number: number)
         if earliest[line] == nil { earliest[line] = .max }
@@ -53,7 +53,7 @@ actor SyncLedger {
     }
 
     /// Which of one side's rows the other side does not know. What it knows is noted on the way.
-    func news(among rows: [SharedRow], of side: Side, _ line: Line) throws(OperationsError) -> [SharedRow] {
+    func news(among rows: [SharedRow], of side: Side, _ line: Line) throws(ToolError) -> [SharedRow] {
         var news: [SharedRow] = []
         var known: [SharedRow] = []
         for row in rows {
@@ -65,7 +65,7 @@ actor SyncLedger {
             if versions?.1 == row.version { known.append(row) } else { news.append(row) }
         }
         if !known.isEmpty {
-            try file.transaction { () throws(OperationsError) in
+            try file.transaction { () throws(ToolError) in
                 for row in known { try note(row, of: side, line, otherIsOpen: false) }
             }
         }
@@ -73,9 +73,9 @@ actor SyncLedger {
     }
 
     /// Records that the other side accepted these rows.
-    func wentOver(_ rows: [SharedRow], of side: Side, _ line: Line) throws(OperationsError) {
+    func wentOver(_ rows: [SharedRow], of side: Side, _ line: Line) throws(ToolError) {
         guard !rows.isEmpty else { return }
-        try file.transaction { () throws(OperationsError) in
+        try file.transaction { () throws(ToolError) in
             // The cluster may have a later version than the peer shows now, and have told it before: it is told again. Not
             // the other way as well, or two versions that cannot be merged would be exchanged for ever.
             for row in rows { try note(row, of: side, line, otherIsOpen: side == .peer) }
@@ -86,7 +86,7 @@ actor SyncLedger {
 
     private func note(
         _ row: SharedRow, of side: Side, _ line: Line, otherIsOpen: Bool
-    ) throws(OperationsError) {
+    ) throws(ToolError) {
         try file.run(
             """
             INSERT INTO exchanged (line, place, \(side.own)) VALUES (?1, ?2, ?3)

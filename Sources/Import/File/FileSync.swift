@@ -3,8 +3,8 @@
 /// Everything that the file needs is fetched before the file is changed. It receives what the cluster had at the start,
 /// so that its own rows are never written back into it.
 import Client
+import ClusterTools
 import JSON
-import Operations
 
 public struct FileSync: Sendable {
     public enum Direction: String, Sendable {
@@ -12,9 +12,9 @@ public struct FileSync: Sendable {
         case push
         case merge
 
-        public init(parsing text: String) throws(OperationsError) {
+        public init(parsing text: String) throws(ToolError) {
             guard let direction = Direction(rawValue: text) else {
-                throw OperationsError("invalid direction: \(text) (use pull, push, merge)")
+                throw ToolError("invalid direction: \(text) (use pull, push, merge)")
             }
             self = direction
         }
@@ -36,7 +36,7 @@ public struct FileSync: Sendable {
 
     public func run(
         path: String, _ direction: Direction, isDryRun: Bool
-    ) async throws(OperationsError) -> FileSyncReport {
+    ) async throws(ToolError) -> FileSyncReport {
         let database = try FormerDatabase(path: path, isWritten: direction != .pull && !isDryRun)
         let rows = try await export(into: database)
         if isDryRun {
@@ -53,7 +53,7 @@ public struct FileSync: Sendable {
 
     // MARK: out of the cluster
 
-    private func export(into database: FormerDatabase) async throws(OperationsError) -> Int {
+    private func export(into database: FormerDatabase) async throws(ToolError) -> Int {
         let document = try await ask("/api/v1/export")
         let rows = (document["memories"]?.arrayValue ?? []).compactMap(SharedRow.init)
         try database.add(rows)
@@ -79,7 +79,7 @@ public struct FileSync: Sendable {
         [source, link["target_id"]?.stringValue ?? "", link["relation"]?.stringValue ?? ""]
     }
 
-    private func ask(_ target: String) async throws(OperationsError) -> JSONValue {
+    private func ask(_ target: String) async throws(ToolError) -> JSONValue {
         try await PeerSync.ask(target, of: client)
     }
 
@@ -88,12 +88,12 @@ public struct FileSync: Sendable {
     /// - Returns: how many rows of the file were taken, and which were not.
     private func pull(
         _ path: String, _ direction: Direction, _ database: FormerDatabase
-    ) async throws(OperationsError) -> (taken: Int, refused: [String]) {
+    ) async throws(ToolError) -> (taken: Int, refused: [String]) {
         let source = try DatabaseImportSource(path: path)
         // A pull takes the file's rows, whatever is here; a push merges by time and knows what was deleted.
         let target = direction == .pull ? "/cluster/v1/import?on_conflict=replace" : "/api/v1/sync/push"
         let delivery = RowDelivery(sender: agentID ?? "mneme-sync", rowsWanted: Self.rowsMax) {
-            body async throws(OperationsError) in try await post(target, body)
+            body async throws(ToolError) in try await post(target, body)
         }
         let now = RowTime.now()
         var count = 0
@@ -115,7 +115,7 @@ public struct FileSync: Sendable {
 
     private func pullLinks(
         _ source: DatabaseImportSource, clusterIDs: [[UInt8]: String]
-    ) async throws(OperationsError) {
+    ) async throws(ToolError) {
         while true {
             let page = try source.next(.links, limit: Self.rowsMax)
             if page.isEmpty { return }
@@ -130,17 +130,17 @@ public struct FileSync: Sendable {
             let body = JSONValue.object(JSONObject([("links", .array(links))])).encoded()
             let answer = try await post("/cluster/v1/import", body)
             guard answer.status == 200 else {
-                throw OperationsError("the cluster answered \(answer.status) to links: \(answer.bodyText.prefix(300))")
+                throw ToolError("the cluster answered \(answer.status) to links: \(answer.bodyText.prefix(300))")
             }
         }
     }
 
-    private func post(_ target: String, _ body: [UInt8]) async throws(OperationsError) -> HTTPResponse {
+    private func post(_ target: String, _ body: [UInt8]) async throws(ToolError) -> HTTPResponse {
         // A key of its own each time: what was taken once may have to be taken again.
-        let request = APIRequest(
+        let request = ClientRequest(
             method: "POST", target: target, body: body, idempotencyKey: IdempotencyKey.random())
         do throws(ClientError) { return try await client.send(request).response } catch {
-            throw OperationsError("the cluster: \(error)")
+            throw ToolError("the cluster: \(error)")
         }
     }
 }

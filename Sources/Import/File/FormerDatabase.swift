@@ -1,10 +1,10 @@
+import ClusterTools
 /// A database file of v0.6.3 (schema 16) that rows of this cluster are compared with or written into.
 ///
 /// Rows are merged by the rules of v0.6.3 in one transaction, and the file's own triggers update its text index. A file
 /// that lacks a required trigger or index is never written. The lock is not held while rows are being fetched, because
 /// v0.6.3 may be using the file.
 import JSON
-import Operations
 
 final class FormerDatabase {
     /// It is written to, so no other will do.
@@ -18,15 +18,15 @@ final class FormerDatabase {
     private let file: SQLiteFile
     private let now: String
 
-    init(path: String, isWritten: Bool) throws(OperationsError) {
+    init(path: String, isWritten: Bool) throws(ToolError) {
         file = try SQLiteFile(path, isWritten ? .write : .read)
         now = RowTime.text(nanoseconds: RowTime.now())
         let version: Int64?
-        do throws(OperationsError) { version = try file.number("SELECT max(version) FROM schema_version") } catch {
-            throw OperationsError("not a database of v0.6.3: \(error)")
+        do throws(ToolError) { version = try file.number("SELECT max(version) FROM schema_version") } catch {
+            throw ToolError("not a database of v0.6.3: \(error)")
         }
         guard version == Self.schemaVersion else {
-            throw OperationsError(
+            throw ToolError(
                 "\(path) has schema version \(version.map { "\($0)" } ?? "none"), not "
                     + "\(Self.schemaVersion): open it once with v0.6.3, which migrates it")
         }
@@ -42,7 +42,7 @@ final class FormerDatabase {
             """)
     }
 
-    private func checkWritable() throws(OperationsError) {
+    private func checkWritable() throws(ToolError) {
         let found = Set(
             try file.rows("SELECT name FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = 'memories'") {
                 $0.text(0) ?? ""
@@ -57,7 +57,7 @@ final class FormerDatabase {
         if !indexes.contains("title,namespace") { missing.append("the unique index on title and namespace") }
         if !indexes.contains("id") { missing.append("the primary key of memories") }
         guard missing.isEmpty else {
-            throw OperationsError(
+            throw ToolError(
                 "\(file.path) cannot be written safely: it lacks \(missing.joined(separator: ", ")); "
                     + "--direction pull only reads it")
         }
@@ -66,7 +66,7 @@ final class FormerDatabase {
     // MARK: rows of the cluster, beside the file
 
     /// Kept in a temporary table, which takes no lock of the file.
-    func add(_ rows: [SharedRow]) throws(OperationsError) {
+    func add(_ rows: [SharedRow]) throws(ToolError) {
         let places = (1...Self.columns.count).map { "?\($0)" }.joined(separator: ", ")
         for row in rows {
             let values = Self.columns.map { Self.value(row.fields[$0], column: $0) }
@@ -74,7 +74,7 @@ final class FormerDatabase {
         }
     }
 
-    func add(links: [JSONObject]) throws(OperationsError) {
+    func add(links: [JSONObject]) throws(ToolError) {
         let keys = ["source_id", "target_id", "relation", "created_at", "valid_from", "valid_until", "observed_by"]
         for link in links {
             try file.run(
@@ -94,7 +94,7 @@ final class FormerDatabase {
     }
 
     /// Under which id the cluster knows a memory of the file, where that is another one.
-    func clusterIDs() throws(OperationsError) -> [[UInt8]: String] {
+    func clusterIDs() throws(ToolError) -> [[UInt8]: String] {
         let pairs = try file.rows(
             """
             SELECT m.id, i.id FROM main.memories AS m JOIN temp.incoming AS i
@@ -114,7 +114,7 @@ final class FormerDatabase {
     }
 
     /// What would go each way, by id and time of change.
-    func compare() throws(OperationsError) -> (pull: Counts, push: Counts) {
+    func compare() throws(ToolError) -> (pull: Counts, push: Counts) {
         let living = "(SELECT * FROM main.memories WHERE expires_at IS NULL OR \(Self.time("expires_at")) > ?1)"
         let links = """
             SELECT count(*) FROM main.memory_links AS l WHERE EXISTS (SELECT 1 FROM \(living) WHERE id = l.source_id)
@@ -127,7 +127,7 @@ final class FormerDatabase {
         return (pull, push)
     }
 
-    private func counts(from source: String, to target: String) throws(OperationsError) -> Counts {
+    private func counts(from source: String, to target: String) throws(ToolError) -> Counts {
         let found = try file.rows(
             """
             SELECT count(*) FILTER (WHERE t.id IS NULL),
@@ -142,9 +142,9 @@ final class FormerDatabase {
     // MARK: writing
 
     /// - Parameter onlyNewer: false writes whatever the file has, as `push` does.
-    func write(onlyNewer: Bool) throws(OperationsError) {
+    func write(onlyNewer: Bool) throws(ToolError) {
         let isNewer = onlyNewer ? Self.isNewer : "1"
-        try file.transaction { () throws(OperationsError) in
+        try file.transaction { () throws(ToolError) in
             // A memory that has another name by now keeps its row, and with it its links.
             try file.run(
                 """

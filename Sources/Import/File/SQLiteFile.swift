@@ -2,7 +2,7 @@
 ///
 /// It is not thread-safe, so its owner must serialise access.
 import CSQLite
-import Operations
+import ClusterTools
 
 final class SQLiteFile {
     enum Value {
@@ -31,11 +31,11 @@ final class SQLiteFile {
     private let handle: OpaquePointer
     private var statements: [String: OpaquePointer] = [:]
 
-    init(_ path: String, _ mode: Mode) throws(OperationsError) {
+    init(_ path: String, _ mode: Mode) throws(ToolError) {
         self.path = path
         var opened: OpaquePointer?
         let code = sqlite3_open_v2(path, &opened, mode.flags | SQLITE_OPEN_NOMUTEX, nil)
-        guard let opened else { throw OperationsError("cannot open \(path): out of memory") }
+        guard let opened else { throw ToolError("cannot open \(path): out of memory") }
         handle = opened
         guard code == SQLITE_OK else {
             // Closing is up to `deinit`, which runs as everything was set.
@@ -50,20 +50,20 @@ final class SQLiteFile {
     }
 
     /// Several statements without values.
-    func execute(_ sql: String) throws(OperationsError) {
+    func execute(_ sql: String) throws(ToolError) {
         guard sqlite3_exec(handle, sql, nil, nil, nil) == SQLITE_OK else { throw failure("change") }
     }
 
     /// One statement that answers no rows.
-    func run(_ sql: String, _ values: [Value] = []) throws(OperationsError) { _ = try rows(sql, values) { _ in () } }
+    func run(_ sql: String, _ values: [Value] = []) throws(ToolError) { _ = try rows(sql, values) { _ in () } }
 
-    func number(_ sql: String, _ values: [Value] = []) throws(OperationsError) -> Int64? {
+    func number(_ sql: String, _ values: [Value] = []) throws(ToolError) -> Int64? {
         try rows(sql, values) { $0.integer(0) }.first ?? nil
     }
 
     func rows<Result>(
         _ sql: String, _ values: [Value] = [], _ read: (Row) -> Result
-    ) throws(OperationsError) -> [Result] {
+    ) throws(ToolError) -> [Result] {
         let statement = try prepared(sql)
         defer {
             sqlite3_reset(statement)
@@ -82,10 +82,10 @@ final class SQLiteFile {
 
     /// All of `body` or nothing of it; other processes wait meanwhile.
     func transaction<Result>(
-        _ body: () throws(OperationsError) -> Result
-    ) throws(OperationsError) -> Result {
+        _ body: () throws(ToolError) -> Result
+    ) throws(ToolError) -> Result {
         try execute("BEGIN IMMEDIATE")
-        do throws(OperationsError) {
+        do throws(ToolError) {
             let result = try body()
             try execute("COMMIT")
             return result
@@ -119,7 +119,7 @@ final class SQLiteFile {
         }
     }
 
-    private func prepared(_ sql: String) throws(OperationsError) -> OpaquePointer {
+    private func prepared(_ sql: String) throws(ToolError) -> OpaquePointer {
         if let known = statements[sql] { return known }
         var statement: OpaquePointer?
         guard sqlite3_prepare_v2(handle, sql, -1, &statement, nil) == SQLITE_OK, let statement else {
@@ -129,7 +129,7 @@ final class SQLiteFile {
         return statement
     }
 
-    private func failure(_ verb: String) -> OperationsError {
-        OperationsError("cannot \(verb) \(path): \(String(cString: sqlite3_errmsg(handle)))")
+    private func failure(_ verb: String) -> ToolError {
+        ToolError("cannot \(verb) \(path): \(String(cString: sqlite3_errmsg(handle)))")
     }
 }

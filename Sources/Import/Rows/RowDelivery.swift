@@ -3,11 +3,11 @@
 /// When a push is refused, the offending row is searched for, so that it does not hold back the others. A failure of
 /// the store itself must not be blamed on a row.
 import Client
+import ClusterTools
 import JSON
-import Operations
 
 struct RowDelivery {
-    typealias Post = (_ body: [UInt8]) async throws(OperationsError) -> HTTPResponse
+    typealias Post = (_ body: [UInt8]) async throws(ToolError) -> HTTPResponse
     struct Refusal: Sendable {
         var row: SharedRow
         var reason: String
@@ -21,7 +21,7 @@ struct RowDelivery {
     let post: Post
 
     /// - Returns: the rows that were not taken.
-    func deliver(_ rows: [SharedRow]) async throws(OperationsError) -> [Refusal] {
+    func deliver(_ rows: [SharedRow]) async throws(ToolError) -> [Refusal] {
         var refused: [Refusal] = []
         var rest = rows.map { (row: $0, json: JSONValue.object($0.fields).encoded()) }[...]
         while !rest.isEmpty {
@@ -37,7 +37,7 @@ struct RowDelivery {
     }
 
     /// Where something was not taken, each half by itself finds out what. To hear a row twice does no harm.
-    private func send(_ items: [(row: SharedRow, json: [UInt8])]) async throws(OperationsError) -> [Refusal] {
+    private func send(_ items: [(row: SharedRow, json: [UInt8])]) async throws(ToolError) -> [Refusal] {
         guard let reason = try await told(items.map(\.json)) else { return [] }
         guard items.count > 1 else { return [Refusal(row: items[0].row, reason: reason)] }
         let half = items.count / 2
@@ -45,7 +45,7 @@ struct RowDelivery {
     }
 
     /// - Returns: why something of it was not taken; nil when all of it was.
-    private func told(_ rows: [[UInt8]]) async throws(OperationsError) -> String? {
+    private func told(_ rows: [[UInt8]]) async throws(ToolError) -> String? {
         var writer = JSONWriter(capacity: 256 + rows.reduce(0) { $0 + $1.count + 1 })
         writer.beginObject()
         writer.key("dry_run")
@@ -62,9 +62,9 @@ struct RowDelivery {
         switch answer.status {
         case 200..<300: return Self.skippedSome(answer) ? "it skipped the row" : nil
         case 400 where text.contains("sender_agent_id") || text.contains("x-agent-id"):
-            throw OperationsError("answered 400: \(text)")
+            throw ToolError("answered 400: \(text)")
         case 400, 413, 422: return "it answered \(answer.status): \(text)"
-        default: throw OperationsError("answered \(answer.status)\(text.isEmpty ? "" : ": \(text)")")
+        default: throw ToolError("answered \(answer.status)\(text.isEmpty ? "" : ": \(text)")")
         }
     }
 

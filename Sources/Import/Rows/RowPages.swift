@@ -4,11 +4,11 @@
 /// therefore requested again, with a larger page if all its rows share that time. Paging must always advance, and must
 /// report any rows it has to skip.
 import Client
+import ClusterTools
 import JSON
-import Operations
 
 struct RowPages {
-    typealias Ask = (_ target: String) async throws(OperationsError) -> JSONValue
+    typealias Ask = (_ target: String) async throws(ToolError) -> JSONValue
     /// More a v0.6.3 node does not give.
     static let rowsMax = 10_000
 
@@ -33,7 +33,7 @@ struct RowPages {
     }
 
     /// - Returns: the rows that can be read, some of them again; nil at the end.
-    mutating func next() async throws(OperationsError) -> [SharedRow]? {
+    mutating func next() async throws(ToolError) -> [SharedRow]? {
         guard !isOver else { return nil }
         var query = QueryString()
         query.add("limit", limit)
@@ -41,7 +41,7 @@ struct RowPages {
         query.add("since", since)
         let answer = try await ask("/api/v1/sync/since" + query.text)
         guard let elements = answer["memories"]?.arrayValue else {
-            throw OperationsError("answered a page without `memories`")
+            throw ToolError("answered a page without `memories`")
         }
         let times = elements.compactMap { $0["updated_at"]?.stringValue }
         var rows = elements.compactMap(SharedRow.init)
@@ -58,7 +58,7 @@ struct RowPages {
         } else if limit < Self.rowsMax {
             limit = Self.rowsMax
         } else {
-            guard isLater(last) else { throw OperationsError("answers the same page again and again") }
+            guard isLater(last) else { throw ToolError("answers the same page again and again") }
             // One that gives more than was asked for ends its pages between times.
             if elements.count == limit { rows += try await rest(of: last) }
             since = last
@@ -71,8 +71,8 @@ struct RowPages {
     private func isLater(_ time: String) -> Bool { since.map { $0.utf8.lexicographicallyPrecedes(time.utf8) } ?? true }
 
     /// More rows have this time than a page holds: only an export shows them all.
-    private mutating func rest(of time: String) async throws(OperationsError) -> [SharedRow] {
-        do throws(OperationsError) {
+    private mutating func rest(of time: String) async throws(ToolError) -> [SharedRow] {
+        do throws(ToolError) {
             let all = try await ask("/api/v1/export")["memories"]?.arrayValue ?? []
             return all.filter { $0["updated_at"]?.stringValue == time }.compactMap(SharedRow.init)
         } catch {

@@ -4,6 +4,7 @@
 import Logging
 import NIOCore
 import Raft
+import Service
 import StateMachine
 
 struct ClockKeeper: Sendable {

@@ -106,3 +106,7 @@ final class ClusterClock: Clock {
         }
     }
 }
+
+extension Int64 {
+    func subtractingSaturated(_ other: Int64) -> Int64 { Timestamp.difference(self, other) }
+}

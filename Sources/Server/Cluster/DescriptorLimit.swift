@@ -1,4 +1,5 @@
 import Foundation
+import StateMachine
 
 /// How many files and sockets this process may have open, and how they are shared out.
 ///
@@ -27,6 +28,9 @@ enum DescriptorLimit {
         }
         let available = Int(clamping: limit.rlim_cur)
         guard available >= 2 * reserve else { throw TooLow(limit: available) }
-        return min(wanted, available - reserve)
+        return min(wanted, available - reserve - 2 * pinnedReadsMax(connections: available - reserve))
     }
+
+    /// How many large answers may keep a connection to the database, which takes two descriptors.
+    static func pinnedReadsMax(connections: Int) -> Int { min(StoreOptions().pinnedReadsMax, connections / 16) }
 }

@@ -1,5 +1,6 @@
 import Logging
 import Raft
+import Service
 import StateMachine
 
 /// What the cluster does by itself: expired memories are collected, old archives purged. The leader proposes it, like any
@@ -29,7 +30,7 @@ struct Housekeeping: Sendable {
     func run() async {
         while !Task.isCancelled {
             do { try await Task.sleep(for: .seconds(options.intervalSeconds)) } catch { return }
-            guard isLeader(), service.hasTables(), isTimeAgreed() else { continue }
+            guard isLeader(), service.hasBaseline(), isTimeAgreed() else { continue }
             do throws(ServiceError) {
                 try await collect()
                 try await purge()

@@ -1,5 +1,5 @@
-import NIOPosix
 import Raft
+import Service
 import StateMachine
 
 /// Joins log and store: the one place where a command of the store becomes a proposal of consensus.
@@ -9,10 +9,10 @@ import StateMachine
 final class MemoryCluster: MemoryService {
     private let node: RaftNode
     private let store: MemoryStore
-    private let readers: NIOThreadPool
+    private let readers: ReadScheduler
     private let touches: TouchQueue
     private let facts: NodeFacts
-    private let freshness = Freshness()
+    private let stateAge = StateAge()
 
     /// A pause between two tries of something that was refused because no leader was known.
     private static let retryNanoseconds: UInt64 = 20_000_000
@@ -21,7 +21,7 @@ final class MemoryCluster: MemoryService {
     /// How long a stale read with a bound waits for a majority; it asked for speed.
     private static let staleWaitNanoseconds: UInt64 = 1_000_000_000
 
-    init(node: RaftNode, store: MemoryStore, readers: NIOThreadPool, facts: NodeFacts) {
+    init(node: RaftNode, store: MemoryStore, readers: ReadScheduler, facts: NodeFacts) {
         self.node = node
         self.store = store
         self.readers = readers
@@ -122,9 +122,9 @@ final class MemoryCluster: MemoryService {
     private func stale(
         ageMillisecondsMax bound: UInt64?, _ timeoutMilliseconds: Int
     ) async throws(ServiceError) -> ReadStamp {
-        let age = freshness.age(nowNanoseconds: facts.clock.monotonicNanoseconds())
+        let age = stateAge.age(nowNanoseconds: facts.clock.monotonicNanoseconds())
         guard let bound else {
-            if freshness.shouldRefresh(nowNanoseconds: facts.clock.monotonicNanoseconds()) { refresh() }
+            if stateAge.shouldRefresh(nowNanoseconds: facts.clock.monotonicNanoseconds()) { refresh() }
             return ReadStamp(appliedIndex: store.applied().index, ageMilliseconds: age)
         }
         if let age, age <= bound { return ReadStamp(appliedIndex: store.applied().index, ageMilliseconds: age) }
@@ -132,19 +132,19 @@ final class MemoryCluster: MemoryService {
         let timeout = UInt64(max(0, timeoutMilliseconds)) * 1_000_000
         let result = await barrier(isLease: false, timeoutNanoseconds: min(timeout, Self.staleWaitNanoseconds))
         let now = facts.clock.monotonicNanoseconds()
-        if case .ready = result { freshness.confirmed(asOfNanoseconds: begun) }
-        let found = freshness.age(nowNanoseconds: now)
+        if case .ready = result { stateAge.confirmed(asOfNanoseconds: begun) }
+        let found = stateAge.age(nowNanoseconds: now)
         guard let found, found <= bound else { throw .tooStale(ageMilliseconds: found, ageMillisecondsMax: bound) }
         return ReadStamp(appliedIndex: store.applied().index, ageMilliseconds: found)
     }
 
     private func refresh() {
         let begun = facts.clock.monotonicNanoseconds()
-        node.readBarrier(timeoutNanoseconds: Self.staleWaitNanoseconds) { [freshness] result in
+        node.readBarrier(timeoutNanoseconds: Self.staleWaitNanoseconds) { [stateAge] result in
             if case .ready = result {
-                freshness.confirmed(asOfNanoseconds: begun)
+                stateAge.confirmed(asOfNanoseconds: begun)
             } else {
-                freshness.refreshFailed()
+                stateAge.refreshFailed()
             }
         }
     }
@@ -157,7 +157,7 @@ final class MemoryCluster: MemoryService {
             let result = await barrier(isLease: isLease, timeoutNanoseconds: deadline > now ? deadline - now : 0)
             switch result {
             case .ready(let applied):
-                freshness.confirmed(asOfNanoseconds: now)
+                stateAge.confirmed(asOfNanoseconds: now)
                 return ReadStamp(appliedIndex: applied.rawValue, ageMilliseconds: 0)
             case .timedOut:
                 throw .unavailable(reason: "no majority confirmed the read within \(timeoutMilliseconds) ms")
@@ -178,8 +178,19 @@ final class MemoryCluster: MemoryService {
     func read<Result: Sendable>(
         _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
     ) async throws(ServiceError) -> Result {
+        try await read(ReadTurn(), in: nil, body)
+    }
+
+    func read<Result: Sendable>(
+        _ turn: ReadTurn, in pinned: PinnedRead?, _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
+    ) async throws(ServiceError) -> Result {
         do {
-            return try await readers.runIfActive { [store] in try store.read(body) }
+            return try await readers.run(turn) { [store] interruption in
+                if let pinned { return try pinned.read(until: interruption, body) }
+                return try store.read(until: interruption, body)
+            }
+        } catch let refusal as ServiceError {
+            throw refusal
         } catch {
             stopIfDamaged(error)
             throw .storage("\(error)")

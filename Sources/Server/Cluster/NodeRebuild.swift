@@ -1,4 +1,5 @@
 import Raft
+import StateMachine
 
 /// Puts a damaged data directory aside and founds an empty one for a node that the cluster took in as its replacement.
 ///

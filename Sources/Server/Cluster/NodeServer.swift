@@ -1,7 +1,10 @@
+import API
 import Foundation
+import HTTP
 import Logging
 import NIOCore
 import NIOPosix
+import Operations
 import Raft
 import RaftTCP
 import StateMachine
@@ -48,6 +51,7 @@ public final class NodeServer: Sendable {
         var directory = try DataDirectory.open(configuration)
         let embedding = try openEmbedder(logger).map { EmbeddingService($0) }
         var storeOptions = StoreOptions()
+        storeOptions.pinnedReadsMax = DescriptorLimit.pinnedReadsMax(connections: httpOptions.connectionsMax)
         storeOptions.vectorModel = embedding?.model
         let store = try MemoryStore.open(directory: directory.storePath, options: storeOptions)
         let machine = MemoryMachine(store: store)
@@ -77,10 +81,7 @@ public final class NodeServer: Sendable {
             raftPort: raftPort, ready: ready)
         let background = parts.startBackground(service, node, federation, logger: logger)
         defer { for task in background { task.cancel() } }
-        // Everything a request does between its waits runs on the loop that owns its connection: no thread hop.
-        let end = try await withTaskExecutorPreference(EventLoopTaskExecutor(parts.clientLoops.next())) {
-            try await serve(http, node, until: stopSignal, ending)
-        }
+        let end = try await serve(http, node, until: stopSignal, ending)
         logger.info("stopping")
         for task in background { task.cancel() }
         // A node that has stopped refuses what these wait for, so they end; the loops they use end after them.

@@ -5,6 +5,7 @@
 /// what a step does; a new leader goes on where the log is.
 import Logging
 import Raft
+import Service
 import StateMachine
 
 struct RowMigrator: Sendable {

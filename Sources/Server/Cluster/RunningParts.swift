@@ -1,15 +1,20 @@
+import API
+import Federation
 import Foundation
 import Logging
 import NIOCore
 import NIOPosix
+import Operations
 import Raft
 import RaftTCP
+import Service
 import StateMachine
 import StoreMachine
+import Webhooks
 
 /// The threads, loops and sockets of a running node, made in one place and ended in one order.
 ///
-/// Owns: them. Must never: be used after `stop`.
+/// Nothing of it may be used after `stop`.
 struct RunningParts {
     let configuration: ServeConfiguration
     let directory: DataDirectory
@@ -17,7 +22,7 @@ struct RunningParts {
     let embedding: EmbeddingService?
     let raftLoops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     let clientLoops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-    let readers = NIOThreadPool(numberOfThreads: 2)
+    let readers = ReadScheduler()
     let resolvers = ResolverPool()
     let clock: SystemClock
     /// What everybody but consensus goes by.
@@ -34,7 +39,6 @@ struct RunningParts {
         self.directory = directory
         self.store = store
         self.embedding = embedding
-        readers.start()
         let loop = raftLoops.next()
         clock = SystemClock(timerLoop: loop)
         let agreed = store.agreedTime()
@@ -173,21 +177,18 @@ struct RunningParts {
     }
 
     func makeWebhooks(_ service: MemoryCluster, _ node: RaftNode, logger: Logger) -> WebhookDispatcher {
-        let sender = WebhookSender(loops: clientLoops, resolvers: resolvers)
-        return WebhookDispatcher(
-            service: service, isLeader: { node.status.role == .leader }, clock: clusterClock, logger: logger,
-            send: { await sender.send($0, to: $1) })
+        WebhookDispatcher(
+            service: service, isLeader: { node.status.role == .leader }, loops: clientLoops, resolvers: resolvers,
+            clock: clusterClock, logger: logger)
     }
 
     /// nil: there are no peers.
     func makeFederation(_ service: MemoryCluster, _ node: RaftNode, logger: Logger) throws -> Federation? {
         guard let options = configuration.federation else { return nil }
-        let federation = Federation(
-            options: options, service: service, isLeader: { node.status.role == .leader },
+        return Federation(
+            options: options, service: service, store: store, isLeader: { node.status.role == .leader },
             tls: try configuration.peerCertificates.context(), loops: clientLoops, clock: clusterClock,
             logger: logger)
-        store.observePeers { [watch = federation.watch] in watch.update($0) }
-        return federation
     }
 
     func makeAPI(_ service: MemoryCluster, _ node: RaftNode, _ federation: Federation?) -> MemoryAPI {
@@ -195,12 +196,14 @@ struct RunningParts {
             door: NodeMembershipDoor(node: node, clock: clock, tickMilliseconds: configuration.tickMilliseconds),
             clusterName: configuration.clusterName, nodeID: configuration.nodeID)
         let answering: any MemoryService =
-            if let federation { FederatedService(base: service, gate: federation.gate) } else { service }
-        return MemoryAPI(
+            if let federation { federation.waitingForPeers(service) } else { service }
+        let operations = MemoryOperations(
             service: answering, cluster: membership, embedding: embedding,
-            options: APIOptions(
+            options: OperationOptions(
                 clockNanoseconds: { [clusterClock] in clusterClock.wallNanoseconds() },
-                archivesOnCollect: configuration.archivesOnCollect), federation: federation)
+                archivesOnCollect: configuration.archivesOnCollect),
+            peers: federation.map { PeerFacts(quorumWrites: $0.options.quorumWrites, health: $0.health) })
+        return MemoryAPI(operations)
     }
 
     /// After the node has stopped, and what runs in the background.
@@ -208,9 +211,9 @@ struct RunningParts {
         await transport.stop()
         resolvers.stop()
         threads.stop()
+        await readers.stop()
         store.close()
         try await embedding?.stop()
-        try await readers.shutdownGracefully()
         try await clientLoops.shutdownGracefully()
         try await raftLoops.shutdownGracefully()
     }

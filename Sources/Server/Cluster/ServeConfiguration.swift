@@ -1,3 +1,4 @@
+import Federation
 import Raft
 import RaftTCP
 import StateMachine

@@ -6,6 +6,7 @@
 /// made from, and apply ignores the vector if the row holds another.
 import Logging
 import NIOPosix
+import Operations
 import Raft
 import StateMachine
 
@@ -33,7 +34,7 @@ struct EmbeddingBacklog: Sendable {
             do { try await Task.sleep(for: pause) } catch { break }
             pause = Self.pause
             if let note = store.takeVectorNote() { logger.warning("vectors: \(note)") }
-            guard isLeader(), service.hasTables() else {
+            guard isLeader(), service.hasBaseline() else {
                 hasLooked = false
                 continue
             }

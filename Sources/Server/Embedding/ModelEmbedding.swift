@@ -4,6 +4,7 @@
 import Embedding
 import Foundation
 import Logging
+import Operations
 import StateMachine
 
 extension TextEmbedder: TextEmbedding {

@@ -3,6 +3,7 @@
 /// A change has four steps: catch up with what is committed, check the request, propose it, and wait until it is
 /// committed. A proposal is retried only if it was refused before any append; otherwise it could take effect twice.
 import Raft
+import Service
 
 struct MembershipService: ClusterService {
     let door: any MembershipDoor

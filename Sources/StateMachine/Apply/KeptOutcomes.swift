@@ -19,9 +19,9 @@ struct OutcomeLedger {
     init(_ database: Database, options: StoreOptions) throws(StoreError) {
         rows = try database.integer("SELECT count(*) FROM sessions")
         outcomeBytes = try database.integer("SELECT coalesce(sum(length(outcome)), 0) FROM sessions")
-        ttlNanoseconds = Timestamp.adding(seconds: options.sessionTTLSeconds, to: 0)
-        rowsMax = options.sessionRowsMax
-        bytesMax = options.sessionBytesMax
+        ttlNanoseconds = Timestamp.adding(seconds: options.outcomeTTLSeconds, to: 0)
+        rowsMax = options.outcomeRowsMax
+        bytesMax = options.outcomeBytesMax
         oldest = nil
         oldest = try OutcomeLedger.oldest(
             try database.statement("SELECT number, logged_at, length(outcome) FROM sessions ORDER BY number LIMIT 1"))

@@ -12,7 +12,7 @@ extension Database {
         guard schemaVersion < BaselineSchema.version, sql.hasPrefix("SELECT") else { return sql }
         let words = sql.split { !$0.isLetter && $0 != "_" }
         let standIns = Table.ofBaseline.filter { words.contains($0.name[...]) }.map { table in
-            let columns = table.columns.map { "NULL AS \($0)" }.joined(separator: ", ")
+            let columns = (table.columns + ["rowid"]).map { "NULL AS \($0)" }.joined(separator: ", ")
             return "\(table.name) AS (SELECT \(columns) WHERE 0)"
         }
         return standIns.isEmpty ? sql : "WITH \(standIns.joined(separator: ", ")) \(sql)"

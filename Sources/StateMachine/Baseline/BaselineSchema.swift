@@ -7,11 +7,11 @@ enum BaselineSchema {
     static let version: Int64 = 3
 
     static func version(for featureLevel: UInt16) -> Int64 {
-        featureLevel >= FeatureLevel.tables ? version : foundingVersion
+        featureLevel >= FeatureLevel.baseline ? version : foundingVersion
     }
 
     static func featureLevel(of schemaVersion: Int64) -> UInt16 {
-        schemaVersion >= version ? FeatureLevel.tables : FeatureLevel.founding
+        schemaVersion >= version ? FeatureLevel.baseline : FeatureLevel.founding
     }
 
     /// Small columns come first: filters and scores are read without touching the overflow pages of content.

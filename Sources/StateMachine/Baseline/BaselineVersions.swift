@@ -10,10 +10,10 @@ enum BaselineVersions {
 
     static func least(level: UInt16, hasVectors: Bool) -> UInt8 {
         if hasVectors { return withVectors }
-        return level < FeatureLevel.tables ? first : second
+        return level < FeatureLevel.baseline ? first : second
     }
 
     static func canSay(_ version: UInt8, level: UInt16) -> Bool {
-        level <= FeatureLevel.tables && version == least(level: level, hasVectors: version == withVectors)
+        level <= FeatureLevel.baseline && version == least(level: level, hasVectors: version == withVectors)
     }
 }

@@ -22,7 +22,7 @@ public struct CommandEnvelope: Hashable, Sendable {
 
     /// The level of the cluster from which on it may be proposed.
     public var featureLevel: UInt16 {
-        let least = caller != nil ? FeatureLevel.changes : vectors != nil ? FeatureLevel.tables : 0
+        let least = caller != nil ? FeatureLevel.changes : vectors != nil ? FeatureLevel.baseline : 0
         return max(command.featureLevel, least)
     }
 }

@@ -3,7 +3,7 @@ public enum FeatureLevel {
     /// Every log begins at this level, with memories and registers.
     static let founding: UInt16 = 0
     /// This is the level of the first release: links, archive, governance, subscriptions and vectors.
-    public static let tables: UInt16 = 2
+    public static let baseline: UInt16 = 2
     /// This level adds the stream of changes, peers, callers, an agreed time, and the promises that apply keeps.
     public static let changes: UInt16 = 3
     /// This build follows every level up to this one.

@@ -52,15 +52,16 @@ extension StoreReader {
     /// Links of one memory that are given out at most; an import can bring any number.
     public static let linksMax = 10_000
 
-    /// Both directions, oldest first.
-    public func links(of id: String) throws(StoreError) -> [Link] {
+    /// The links in both directions, oldest first.
+    /// - Parameter limit: must be a constant, because each value is a prepared statement of its own.
+    public func links(of id: String, limit: Int = StoreReader.linksMax) throws(StoreError) -> [Link] {
         let statement = try database.statement(
             """
             SELECT * FROM (SELECT source_id, target_id, relation, created_at FROM links WHERE source_id = ?1
-                LIMIT \(StoreReader.linksMax))
+                LIMIT \(limit))
             UNION SELECT * FROM (SELECT source_id, target_id, relation, created_at FROM links WHERE target_id = ?1
-                LIMIT \(StoreReader.linksMax))
-            ORDER BY 4, 1, 2, 3 LIMIT \(StoreReader.linksMax)
+                LIMIT \(limit))
+            ORDER BY 4, 1, 2, 3 LIMIT \(limit)
             """)
         defer { statement.reset() }
         try statement.bind(1, id)

@@ -47,6 +47,12 @@ extension StoreReader {
     public func archived(
         namespace: String?, limit: Int, offset: Int, after: (archivedAt: String, id: String)? = nil
     ) throws(StoreError) -> [ArchivedMemory] {
+        try selectArchived(namespace: namespace, limit: limit, offset: offset, after: after).all(self)
+    }
+
+    func archiveRowNumbers(
+        namespace: String?, limit: Int, offset: Int, after: (archivedAt: String, id: String)?
+    ) throws(StoreError) -> [Int64] {
         var parts = QueryParts()
         if let namespace { parts.require("namespace = ?", .text(namespace)) }
         if let after {
@@ -56,15 +62,11 @@ extension StoreReader {
         }
         let statement = try database.statement(
             """
-            SELECT \(ArchivedMemory.columns) FROM archive \(parts.whereClause)
+            SELECT rowid FROM archive \(parts.whereClause)
             ORDER BY archived_at DESC, id LIMIT ? OFFSET ?
             """)
-        defer { statement.reset() }
-        try statement.bind(
-            parts.arguments + [.integer(StoreReader.limit(limit)), .integer(Int64(max(0, offset)))])
-        var found: [ArchivedMemory] = []
-        while try statement.step() { found.append(ArchivedMemory(statement)) }
-        return found
+        return try rows(
+            statement, parts.arguments + [.integer(StoreReader.limit(limit)), .integer(Int64(max(0, offset)))])
     }
 
     /// By namespace, largest first.
@@ -105,16 +107,16 @@ extension StoreReader {
     public func pendingActions(
         status: String?, limit: Int, before: Int64? = nil
     ) throws(StoreError) -> [PendingAction] {
+        try selectPending(status: status, limit: limit, before: before).all(self)
+    }
+
+    func pendingNumbers(status: String?, limit: Int, before: Int64?) throws(StoreError) -> [Int64] {
         var parts = QueryParts()
         if let status { parts.require("status = ?", .text(status)) }
         if let before { parts.require("number < ?", .integer(before)) }
         let statement = try database.statement(
-            "SELECT \(PendingRow.columns) FROM pending \(parts.whereClause) ORDER BY number DESC LIMIT ?")
-        defer { statement.reset() }
-        try statement.bind(parts.arguments + [.integer(StoreReader.limit(limit))])
-        var found: [PendingAction] = []
-        while try statement.step() { found.append(PendingAction(try PendingRow(statement))) }
-        return found
+            "SELECT number FROM pending \(parts.whereClause) ORDER BY number DESC LIMIT ?")
+        return try rows(statement, parts.arguments + [.integer(StoreReader.limit(limit))])
     }
 
     public func pendingCount() throws(StoreError) -> Int {
@@ -184,7 +186,7 @@ extension StoreReader {
     // MARK: everything
 
     /// Where the live memories are, by creation: one walk over all of them, so that an export is not one for each page.
-    public func exportOrder(now: String) throws(StoreError) -> [Int64] {
+    func exportOrder(now: String) throws(StoreError) -> [Int64] {
         var parts = QueryParts()
         parts.requireLive(now: now)
         let statement = try database.statement(
@@ -192,23 +194,19 @@ extension StoreReader {
         return try rows(statement, parts.arguments)
     }
 
-    /// What is there, in the order asked for; within the same read as `exportOrder`.
-    public func exported(rows: some Sequence<Int64>) throws(StoreError) -> [Memory] {
-        try memories(Array(rows))
-    }
-
-    /// Links between live memories.
-    public func exportLinks(now: String) throws(StoreError) -> [Link] {
+    /// The next links between live memories.
+    func exportLinks(now: String, after last: Link? = nil) throws(StoreError) -> [Link] {
         let statement = try database.statement(
             """
             SELECT links.source_id, links.target_id, links.relation, links.created_at FROM links
-            JOIN memories AS source ON source.id COLLATE NOCASE = source_id AND source.id = source_id
-            JOIN memories AS target ON target.id COLLATE NOCASE = target_id AND target.id = target_id
+            CROSS JOIN memories AS source ON source.id COLLATE NOCASE = source_id AND source.id = source_id
+            CROSS JOIN memories AS target ON target.id COLLATE NOCASE = target_id AND target.id = target_id
             WHERE (source.expires_at IS NULL OR source.expires_at > ?1)
-            AND (target.expires_at IS NULL OR target.expires_at > ?1) ORDER BY 1, 2, 3
+            AND (target.expires_at IS NULL OR target.expires_at > ?1)
+            AND (source_id, target_id, relation) > (?2, ?3, ?4) ORDER BY 1, 2, 3 LIMIT 500
             """)
         defer { statement.reset() }
-        try statement.bind(1, now)
+        try statement.bind([now, last?.sourceID, last?.targetID, last?.relation].map { .text($0 ?? "") })
         var found: [Link] = []
         while try statement.step() { found.append(Link(statement)) }
         return found

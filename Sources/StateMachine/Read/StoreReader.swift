@@ -14,6 +14,8 @@ public struct StoreReader {
     /// Cuts texts as the text index does; nil while that is the former one.
     let cutter: WordCutter?
     let index: RecallIndex
+    /// nil when this state cannot be pinned.
+    var loan: ReaderPool.Loan?
 
     /// Ids named in an ambiguous lookup at most.
     public static let ambiguousIDsMax = 100
@@ -76,6 +78,10 @@ public struct StoreReader {
     /// Live rows by priority, then most recently updated, then id.
     /// - Parameter now: the reader's time as text; rows with `expires_at` at or before it are not live.
     public func list(_ query: ListQuery, now: String) throws(StoreError) -> [Memory] {
+        try memories(try rowNumbers(query, now: now))
+    }
+
+    func rowNumbers(_ query: ListQuery, now: String) throws(StoreError) -> [Int64] {
         var parts = QueryParts()
         parts.requireLive(now: now)
         parts.requireFields(
@@ -95,10 +101,9 @@ public struct StoreReader {
             SELECT row FROM memories \(parts.whereClause)
             ORDER BY priority DESC, updated_at DESC, id LIMIT ? OFFSET ?
             """)
-        let rows = try self.rows(
+        return try rows(
             statement,
             parts.arguments + [.integer(StoreReader.limit(query.limit)), .integer(Int64(max(0, query.offset)))])
-        return try memories(rows)
     }
 
     /// The value of a register; nil when it was never set.

@@ -12,7 +12,7 @@ struct DefaultScoring {
 
     func ranked(_ pool: [Int64: RecallCandidate]) -> [RecallCandidate] {
         var pool = pool.mapValues { based($0) }
-        guard query.ranking == .standard else { return pool.values.sorted(by: Self.isBefore) }
+        guard query.ranking == .default else { return pool.values.sorted(by: Self.isBefore) }
         let leading = pool.values.sorted(by: Self.isBefore).prefix(StoreReader.Bounds.neighboured)
         let base = pool.mapValues(\.score)
         var given: [Int64: Double] = [:]

@@ -6,7 +6,7 @@ public struct RecallQuery: Hashable, Sendable {
     /// How candidates are found and ordered.
     public enum Ranking: String, Sendable, CaseIterable {
         /// Words and meaning, and what stands beside a good match.
-        case standard = "default"
+        case `default`
         /// The formulas of v0.6.3 (semantics §3.3, §3.5).
         case compat
         /// The default's parts alone.
@@ -36,7 +36,7 @@ public struct RecallQuery: Hashable, Sendable {
     public var asAgent: String?
     /// Tokens of four bytes of title and content that the answer may hold.
     public var budgetTokens: Int?
-    public var ranking = Ranking.standard
+    public var ranking = Ranking.default
     /// The context as the store's model sees it, of unit length; nil: words alone.
     public var vector: [Float]?
     public var late = LateVectors()

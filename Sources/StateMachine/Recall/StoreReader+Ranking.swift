@@ -21,6 +21,10 @@ extension StoreReader {
 
     /// Live rows with all words of the text, best first. A row without a score comes last.
     public func search(_ query: SearchQuery, now: String) throws(StoreError) -> [Memory] {
+        try memories(try rowNumbers(query, now: now))
+    }
+
+    func rowNumbers(_ query: SearchQuery, now: String) throws(StoreError) -> [Int64] {
         var parts = QueryParts()
         parts.require("memories_fts MATCH ?", .text(fullTextQuery(query.text, join: .all)))
         parts.requireLive(now: now)
@@ -36,10 +40,9 @@ extension StoreReader {
             ORDER BY \(StoreReader.textRank) + \(StoreReader.weights) + \(StoreReader.recency) DESC, memories.id
             LIMIT ?
             """)
-        let rows = try self.rows(
+        return try rows(
             statement,
             parts.arguments + [.double(try julianDay(now)), .integer(StoreReader.limit(query.limit))])
-        return try memories(rows)
     }
 
     /// The best live rows that pass every condition, in order, as many as the limit and the token budget allow.

@@ -228,8 +228,10 @@ public final class MemoryStore: @unchecked Sendable {
     var index: RecallIndex { pool.index }
 
     /// Runs `body` on one consistent state. Blocks while all connections are lent, so call it on a thread for that.
-    public func read<Result>(_ body: (StoreReader) throws(StoreError) -> Result) throws(StoreError) -> Result {
-        try read(with: try pool.borrow(), body)
+    public func read<Result>(
+        until interruption: ReadInterruption? = nil, _ body: (StoreReader) throws(StoreError) -> Result
+    ) throws(StoreError) -> Result {
+        try read(with: try pool.borrow(), until: interruption, body)
     }
 
     /// Runs `body` at once if a connection is free; nil when none is. For lookups of some microseconds, which may then
@@ -237,19 +239,22 @@ public final class MemoryStore: @unchecked Sendable {
     public func readIfIdle<Result>(
         _ body: (StoreReader) throws(StoreError) -> Result
     ) throws(StoreError) -> Result? {
-        guard let loan = pool.borrowIdle() else { return nil }
-        return try read(with: loan, body)
+        guard let loan = try pool.borrowIdle() else { return nil }
+        return try read(with: loan, until: nil, body)
     }
 
     private func read<Result>(
-        with loan: ReaderPool.Loan, _ body: (StoreReader) throws(StoreError) -> Result
+        with loan: ReaderPool.Loan, until interruption: ReadInterruption?,
+        _ body: (StoreReader) throws(StoreError) -> Result
     ) throws(StoreError) -> Result {
         defer { pool.giveBack(loan) }
         let database = loan.reader.database
         try database.statement("BEGIN").run()
         do {
-            let result = try body(try StoreReader(database, index: loan.index))
-            try database.statement("COMMIT").run()
+            var reader = try StoreReader(database, index: loan.index)
+            reader.loan = loan
+            let result = try reader.run(until: interruption, body)
+            if !loan.reader.isPinned { try database.statement("COMMIT").run() }
             return result
         } catch {
             do {

@@ -17,6 +17,8 @@ final class ReaderPool: @unchecked Sendable {
     final class Reader {
         let generation: Generation
         let database: Database
+        /// The connection belongs to a `PinnedRead`, and never returns to the pool.
+        var isPinned = false
         init(generation: Generation, database: Database) {
             self.generation = generation
             self.database = database
@@ -27,10 +29,12 @@ final class ReaderPool: @unchecked Sendable {
     struct Loan {
         let reader: Reader
         let index: RecallIndex
+        let pins: PinnedReads
     }
 
     private let mutex: UnsafeMutablePointer<pthread_mutex_t>
     private let returned: UnsafeMutablePointer<pthread_cond_t>
+    private let pins: PinnedReads
     private let cacheBytes: Int
     private let connectionsMax: Int
     private var generation: Generation?
@@ -43,6 +47,7 @@ final class ReaderPool: @unchecked Sendable {
         returned = .allocate(capacity: 1)
         pthread_mutex_init(mutex, nil)
         pthread_cond_init(returned, nil)
+        pins = PinnedReads(options)
         cacheBytes = options.readerCacheBytes
         connectionsMax = max(1, options.readConnections)
         self.generation = generation
@@ -66,6 +71,18 @@ final class ReaderPool: @unchecked Sendable {
     func borrow() throws(StoreError) -> Loan {
         pthread_mutex_lock(mutex)
         while lent >= connectionsMax && generation != nil { pthread_cond_wait(returned, mutex) }
+        return try lendAndUnlock()
+    }
+
+    /// Never waits: returns nil when all connections are lent.
+    func borrowIdle() throws(StoreError) -> Loan? {
+        pthread_mutex_lock(mutex)
+        if lent < connectionsMax && generation != nil { return try lendAndUnlock() }
+        pthread_mutex_unlock(mutex)
+        return nil
+    }
+
+    private func lendAndUnlock() throws(StoreError) -> Loan {
         guard let generation else {
             pthread_mutex_unlock(mutex)
             throw StoreError(doing: "read", message: "the store is closed")
@@ -74,29 +91,20 @@ final class ReaderPool: @unchecked Sendable {
         let reader = idle.popLast()
         let index = currentIndex
         pthread_mutex_unlock(mutex)
-        if let reader { return Loan(reader: reader, index: index) }
+        if let reader { return Loan(reader: reader, index: index, pins: pins) }
         do {
             let database = try Database(
                 path: generation.databasePath, files: generation.directory.files, mode: .readOnly,
                 cacheBytes: cacheBytes, keeping: generation)
             try database.prepareForRecall()
-            return Loan(reader: Reader(generation: generation, database: database), index: index)
+            return Loan(reader: Reader(generation: generation, database: database), index: index, pins: pins)
         } catch {
             finishLoan(nil)
             throw error
         }
     }
 
-    /// A connection that is open and free right now; nil otherwise. Never waits and never opens a file.
-    func borrowIdle() -> Loan? {
-        pthread_mutex_lock(mutex)
-        defer { pthread_mutex_unlock(mutex) }
-        guard generation != nil, let reader = idle.popLast() else { return nil }
-        lent += 1
-        return Loan(reader: reader, index: currentIndex)
-    }
-
-    func giveBack(_ loan: Loan) { finishLoan(loan.reader) }
+    func giveBack(_ loan: Loan) { finishLoan(loan.reader.isPinned ? nil : loan.reader) }
 
     private func finishLoan(_ reader: Reader?) {
         pthread_mutex_lock(mutex)
@@ -109,7 +117,10 @@ final class ReaderPool: @unchecked Sendable {
     /// From now on connections go to `next`. Readers at work finish with what they have.
     func replace(_ next: Generation, _ index: RecallIndex) { replace(with: next, index) }
 
-    func close() { replace(with: nil, index) }
+    func close() {
+        replace(with: nil, index)
+        pins.endAll()
+    }
 
     private func replace(with next: Generation?, _ index: RecallIndex) {
         pthread_mutex_lock(mutex)

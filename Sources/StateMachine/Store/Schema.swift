@@ -30,9 +30,9 @@ enum Schema {
         let insert = try database.statement("INSERT INTO meta VALUES (1, ?, 0, 0, 0, ?, 1, ?, ?, ?)")
         try insert.bind(1, versionMin)
         try insert.bind(2, StateDigest.initial)
-        try insert.bind(3, options.sessionTTLSeconds)
-        try insert.bind(4, options.sessionRowsMax)
-        try insert.bind(5, options.sessionBytesMax)
+        try insert.bind(3, options.outcomeTTLSeconds)
+        try insert.bind(4, options.outcomeRowsMax)
+        try insert.bind(5, options.outcomeBytesMax)
         try insert.run()
         try database.execute("INSERT INTO configuration VALUES (1, 0, x'')")
         try database.execute("COMMIT")
@@ -51,9 +51,9 @@ enum Schema {
                     + "build that made this directory, or let it join anew with an empty one")
         }
         let limits: [(name: String, column: String, value: Int64)] = [
-            ("sessionTTLSeconds", "session_ttl", options.sessionTTLSeconds),
-            ("sessionRowsMax", "session_rows_max", options.sessionRowsMax),
-            ("sessionBytesMax", "session_bytes_max", options.sessionBytesMax),
+            ("outcomeTTLSeconds", "session_ttl", options.outcomeTTLSeconds),
+            ("outcomeRowsMax", "session_rows_max", options.outcomeRowsMax),
+            ("outcomeBytesMax", "session_bytes_max", options.outcomeBytesMax),
         ]
         for limit in limits {
             let stored = try database.integer("SELECT \(limit.column) FROM meta")

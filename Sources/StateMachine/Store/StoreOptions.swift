@@ -1,7 +1,7 @@
 /// What can be set about a store.
 ///
 /// Owns: the defaults and their reasons. Must never: hold anything that decides the content of replicated rows and
-/// may differ between nodes: `session…` values are written into the database when it is made and checked at every open.
+/// may differ between nodes: `outcome…` values are written into the database when it is made and checked at every open.
 
 public struct StoreOptions: Hashable, Sendable {
     /// Page cache of the applying connection, bytes. Holds the inner pages of the indexes between batches.
@@ -9,13 +9,17 @@ public struct StoreOptions: Hashable, Sendable {
     /// Page cache of each reading connection, bytes.
     public var readerCacheBytes: Int = 8 << 20
     /// Reads that run at the same time; further ones wait.
-    public var readConnections: Int = 4
+    public var readConnections: Int = 5
+    /// Large answers that may keep their state at the same time, each with a connection of its own.
+    public var pinnedReadsMax: Int = 64
+    /// A kept state is given up when the write-ahead file, which it keeps from being reused, grows beyond this.
+    public var pinnedWALBytesMax: UInt64 = 256 << 20
     /// Logged seconds for which the outcome under an idempotency key is kept. Equal on every node.
-    public var sessionTTLSeconds: Int64 = 86_400
+    public var outcomeTTLSeconds: Int64 = 86_400
     /// Outcomes kept at most; the oldest go first. Equal on every node.
-    public var sessionRowsMax: Int64 = 100_000
+    public var outcomeRowsMax: Int64 = 100_000
     /// Bytes of outcomes kept at most; the oldest go first. Equal on every node.
-    public var sessionBytesMax: Int64 = 256 << 20
+    public var outcomeBytesMax: Int64 = 256 << 20
     /// `apply` itself has the write-ahead file moved into the database when about this many bytes were written since
     /// the last `checkpoint`, so that the file stays bounded (by about twice this) whoever forgets to ask.
     public var walCheckpointBytes: Int64 = 32 << 20

@@ -3,10 +3,10 @@
 /// Owns: the nodes' lives and the questions that tests put to both kinds. Must never: judge Mneme by what Mneme says of its
 /// peers; what the peers hold is asked of them.
 import Client
+import ClusterTools
 import FormerPeer
 import Foundation
 import JSON
-import Operations
 import Testing
 
 struct Mesh {
@@ -100,7 +100,7 @@ extension MemoryClient {
     ) async throws -> TimedReply {
         let start = ContinuousClock.now
         let response = try await sendOnce(
-            APIRequest(
+            ClientRequest(
                 method: method, target: "/api/v1" + path, headers: agent.map { [.init("X-Agent-Id", $0)] } ?? [],
                 body: body?.encoded()),
             to: place, timeoutMilliseconds: 30_000

@@ -1,8 +1,8 @@
 /// What a client sees while peers are up, slow, down or hanging: the table of v0.6.3, but never slower than it.
 import Client
+import ClusterTools
 import FormerPeer
 import JSON
-import Operations
 import Testing
 
 @Suite(.serialized) struct QuorumFederationTests {
@@ -139,7 +139,7 @@ import Testing
             ["--port", "\(port)"] + Mesh.arguments(peers: ["http://127.0.0.1:\(port)"], quorum: 2))
         let reply = try await node.client.ask("POST", "/memories", ["title": "t", "content": "c"])
         #expect(reply.status == 503 && reply.json["got"] == 1, "\(reply.json.text)")
-        let status = try await node.client.send(APIRequest(method: "GET", target: "/cluster/v1/status")).response
+        let status = try await node.client.send(ClientRequest(method: "GET", target: "/cluster/v1/status")).response
         #expect(status.bodyText.contains("it is a node of this cluster"), "\(status.bodyText)")
         await node.stop()
     }

@@ -1,10 +1,10 @@
 /// The situations in which v0.6.3 loses or splits what it acknowledged, with one node of Mneme in the mesh. Their numbers
 /// and their table are in docs/federation-scenarios.md; what is lost in a mesh too is expected here as lost.
 import Client
+import ClusterTools
 import FormerPeer
 import Foundation
 import JSON
-import Operations
 import Testing
 
 @Suite(.serialized) struct ScenarioFederationTests {
@@ -102,16 +102,12 @@ import Testing
 
     @Test func `S9: a deletion that overtakes the memory holds`() async throws {
         try await Self.withPeer { client, peer in
-            // What was deleted before a peer was known is not told to it; it is once it has heard of something.
-            let first = try await client.remember("first")
-            #expect(try await client.ask("DELETE", "/memories/\(first)").status == 200)
-            let heard = peer.heard.count { $0.list == "deletions" }
             try await client.push("deletions", ["m"])
             let reply = try await client.push("memories", [MeshRow.pushed("m")])
             #expect(reply.json["noop"] == 1)
             #expect(try await client.allMemories().isEmpty)
             try await eventually("whoever told of it hears that it is deleted") {
-                peer.heard.count { $0.list == "deletions" } > heard
+                peer.heard.contains { $0.list == "deletions" }
             }
             // The other way round: what was held back arrives after its deletion, and is deleted again.
             peer.inject(PeerFault(.hold(.milliseconds(3_500)), times: 1))

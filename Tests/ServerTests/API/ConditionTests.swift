@@ -1,8 +1,10 @@
 /// Idempotency keys, version conditions, consistency levels and the answers when the cluster cannot serve.
 import JSON
-import Server
 import StateMachine
 import Testing
+
+@testable import HTTP
+@testable import Service
 
 @Suite("Conditions and failures")
 struct ConditionTests {

@@ -1,6 +1,5 @@
 /// Pages by cursor: neither skipped nor repeated, whoever writes in between.
 import JSON
-import Server
 import StateMachine
 import Testing
 

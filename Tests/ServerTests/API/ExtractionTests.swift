@@ -1,7 +1,8 @@
 /// Failures before a handler runs: plain text, with the beginnings clients match.
 import JSON
-import Server
 import Testing
+
+@testable import HTTP
 
 @Suite("Extraction failures")
 struct ExtractionTests {

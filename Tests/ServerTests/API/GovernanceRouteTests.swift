@@ -1,8 +1,9 @@
 /// Standards, policies, agents, pending actions (http-api §9 to §11; semantics §4.4, §5).
 import JSON
-import Server
 import StateMachine
 import Testing
+
+@testable import HTTP
 
 @Suite struct GovernanceRouteTests {
     private static func setPolicy(

@@ -1,8 +1,9 @@
 /// Links, the knowledge graph, entities, contradictions (http-api §6.3, §7; semantics §2.7, §6).
 import JSON
-import Server
 import StateMachine
 import Testing
+
+@testable import HTTP
 
 @Suite struct GraphRouteTests {
     private static func chain(_ contract: Contract, _ titles: [String]) async throws -> [String: String] {

@@ -4,7 +4,7 @@ import JSON
 import Synchronization
 import Testing
 
-@testable import Server
+@testable import HTTP
 
 #if canImport(Glibc)
 import Glibc
@@ -16,34 +16,10 @@ import Darwin
 
 @Suite("HTTP server")
 struct HTTPServerTests {
-    /// Runs `body` against a listening server and stops it.
-    private func withServer(
-        options: HTTPServerOptions = HTTPServerOptions(), handler: @escaping HTTPServer.Handler,
-        _ body: (Int, HTTPServer) async throws -> Void
-    ) async throws {
-        let (ports, port) = AsyncStream.makeStream(of: Int.self)
-        let server = HTTPServer(
-            host: "127.0.0.1", port: 0, options: options, onBound: { port.yield($0) }, handler: handler)
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask { try await server.run() }
-            for await bound in ports {
-                do {
-                    try await body(bound, server)
-                } catch {
-                    try await server.stop()
-                    throw error
-                }
-                break
-            }
-            try await server.stop()
-            try await group.waitForAll()
-        }
-    }
-
     private func withContract(_ body: (Int, Contract) async throws -> Void) async throws {
         let contract = try Contract()
         let api = contract.api
-        try await withServer(handler: { await api.respond(to: $0) }) { port, _ in try await body(port, contract) }
+        try await withListener(handler: { await api.respond(to: $0) }) { port, _ in try await body(port, contract) }
     }
 
     @Test("requests on one kept connection are answered in order, with length and date")
@@ -206,7 +182,7 @@ struct HTTPServerTests {
     @Test("the handler gets path, query and repeated header names as sent")
     func translation() async throws {
         let box = RequestBox()
-        try await withServer(
+        try await withListener(
             handler: { request in
                 box.seen.withLock { $0.append(request) }
                 return APIResponse(status: 204)
@@ -231,7 +207,7 @@ struct HTTPServerTests {
 
     @Test("an idle connection is closed by the server")
     func idle() async throws {
-        try await withServer(
+        try await withListener(
             options: HTTPServerOptions(idleTimeoutSeconds: 1), handler: { _ in APIResponse(status: 204) }
         ) { port, _ in
             // Nothing is sent; the read ends when the server closes.
@@ -244,7 +220,7 @@ struct HTTPServerTests {
     func gracefulStop() async throws {
         let (entered, enter) = AsyncStream.makeStream(of: Void.self)
         let (released, release) = AsyncStream.makeStream(of: Void.self)
-        try await withServer(
+        try await withListener(
             handler: { _ in
                 enter.yield()
                 for await _ in released { break }
@@ -278,7 +254,7 @@ struct HTTPServerTests {
 
     @Test("a port in use is an error that names the address")
     func portInUse() async throws {
-        try await withServer(handler: { _ in APIResponse(status: 204) }) { port, _ in
+        try await withListener(handler: { _ in APIResponse(status: 204) }) { port, _ in
             let second = HTTPServer(host: "127.0.0.1", port: port) { _ in APIResponse(status: 204) }
             do {
                 try await second.run()

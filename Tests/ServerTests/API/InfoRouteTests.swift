@@ -1,6 +1,5 @@
 /// Health, capabilities, stats, metrics, and the cluster's own routes.
 import JSON
-import Server
 import StateMachine
 import Testing
 

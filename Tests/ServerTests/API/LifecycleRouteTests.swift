@@ -1,8 +1,10 @@
 /// Promote, forget, consolidate, collect, archive and back (http-api §5.6, §8; semantics §2.4, §2.5, §2.9, §2.10).
 import JSON
-import Server
 import StateMachine
 import Testing
+
+@testable import API
+@testable import HTTP
 
 @Suite struct LifecycleRouteTests {
     private static func memory(_ contract: Contract, _ id: String) async -> JSONValue? {

@@ -4,10 +4,14 @@
 /// Owns: the store, the log index, and the faults a test asks for. Must never: answer instead of the store.
 import Foundation
 import JSON
-import Server
 import StateMachine
 import Synchronization
 import Testing
+
+@testable import API
+@testable import HTTP
+@testable import Operations
+@testable import Service
 
 final class LocalService: MemoryService {
     private struct State {
@@ -27,10 +31,12 @@ final class LocalService: MemoryService {
     /// - Parameters:
     ///   - featureLevel: of the cluster that this stands for.
     ///   - vectorModel: whose vectors recall knows; nil: none.
-    init(featureLevel: UInt16 = FeatureLevel.max, vectorModel: VectorModel? = nil) throws {
+    init(
+        featureLevel: UInt16 = FeatureLevel.max, vectorModel: VectorModel? = nil, options: StoreOptions = StoreOptions()
+    ) throws {
         directory = NSTemporaryDirectory() + "mneme-api-" + UUID().uuidString
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-        var options = StoreOptions()
+        var options = options
         options.vectorModel = vectorModel
         store = try MemoryStore.open(directory: directory + "/store", options: options)
         guard featureLevel > 0 else { return }
@@ -165,14 +171,18 @@ struct Contract {
     let clock = TestClock()
     let api: MemoryAPI
 
-    init(cluster: (any ClusterService)? = nil, featureLevel: UInt16 = FeatureLevel.max) throws {
-        let service = try LocalService(featureLevel: featureLevel)
+    init(
+        cluster: (any ClusterService)? = nil, featureLevel: UInt16 = FeatureLevel.max,
+        store: StoreOptions = StoreOptions()
+    ) throws {
+        let service = try LocalService(featureLevel: featureLevel, options: store)
         let clock = clock
         let random = SeededRandom()
         self.service = service
         api = MemoryAPI(
-            service: service, cluster: cluster,
-            options: APIOptions(clockNanoseconds: { clock.nanoseconds }, random: { random.next() }))
+            MemoryOperations(
+                service: service, cluster: cluster,
+                options: OperationOptions(clockNanoseconds: { clock.nanoseconds }, random: { random.next() })))
     }
 
     func send(

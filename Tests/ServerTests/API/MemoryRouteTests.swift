@@ -1,8 +1,11 @@
 /// Create, get, update, delete and bulk: shapes and effects, over a real store.
 import JSON
-import Server
 import StateMachine
 import Testing
+
+@testable import API
+@testable import HTTP
+@testable import Operations
 
 @Suite("Memory routes")
 struct MemoryRouteTests {
@@ -135,7 +138,7 @@ struct MemoryRouteTests {
             try reader.similarTitles(title: "deploy", namespace: "global")
         }
         #expect(known.isEmpty)
-        let behind = MemoryAPI(service: NodeBehind(ahead: contract.service, before: before))
+        let behind = MemoryAPI(MemoryOperations(service: NodeBehind(ahead: contract.service, before: before)))
         let response = await behind.respond(
             to: APIRequest(
                 method: "POST", path: "/api/v1/memories", rawQuery: nil,

@@ -1,6 +1,5 @@
 /// Notify, inbox, sessions, subscriptions, export and import, and what SDKs of v0.6.3 send (http-api §8, §15, §16, §20).
 import JSON
-import Server
 import StateMachine
 import Testing
 

@@ -1,7 +1,8 @@
 /// List, search and recall: parameters, order, shapes and side effects, over a real store.
 import JSON
-import Server
 import Testing
+
+@testable import HTTP
 
 @Suite("Query routes")
 struct QueryRouteTests {

@@ -1,8 +1,9 @@
 import JSON
 import Testing
 
+@testable import API
+
 /// Paths and methods: what exists, what does not, and what every answer carries.
-@testable import Server
 
 @Suite("Routing")
 struct RoutingTests {
@@ -14,7 +15,7 @@ struct RoutingTests {
     func tableSize() {
         #expect(Route.compatible.count == 55)
         #expect(Set(Route.compatible.map(\.pattern)).count == 41)
-        #expect(Set(Route.compatible).count == 55)
+        #expect(Set(Route.compatible.map(\.label)).count == 55)
     }
 
     @Test("every route of the compatible surface is built", arguments: Route.compatible)

@@ -1,8 +1,9 @@
 /// Clients that send a byte now and then, to keep a server waiting (slow loris): they are ended, and nobody else notices.
 import Foundation
-import Server
 import Synchronization
 import Testing
+
+@testable import HTTP
 
 #if canImport(Glibc)
 import Glibc

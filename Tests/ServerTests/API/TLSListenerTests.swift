@@ -6,6 +6,7 @@ import TLS
 import TestCertificates
 import Testing
 
+@testable import HTTP
 @testable import Server
 
 @Suite("TLS listener")

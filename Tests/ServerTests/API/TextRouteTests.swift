@@ -1,6 +1,5 @@
 /// Text as people type it and as Windows saves it, through every way of writing.
 import JSON
-import Server
 import StateMachine
 import Testing
 

@@ -1,9 +1,10 @@
 /// Times in bodies, queries and rows: whatever the offset and the spelling, the instant counts.
 import Intake
 import JSON
-import Server
 import StateMachine
 import Testing
+
+@testable import HTTP
 
 @Suite("Times")
 struct TimeRouteTests {

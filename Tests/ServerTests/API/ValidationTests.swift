@@ -1,6 +1,5 @@
 /// Each rule of the contract's validation table, through the route, with its exact text.
 import JSON
-import Server
 import Testing
 
 @Suite("Validation")

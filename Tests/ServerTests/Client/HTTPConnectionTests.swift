@@ -16,7 +16,7 @@ struct HTTPConnectionTests {
         ).get()
     }
     private func get(_ target: String, _ endpoint: Endpoint) throws -> ByteBuffer {
-        try APIRequest(method: "GET", target: target).encoded(for: endpoint)
+        try ClientRequest(method: "GET", target: target).encoded(for: endpoint)
     }
 
     @Test func `requests at the same time share one connection and get their own answers`() async throws {

@@ -9,7 +9,7 @@ struct HarnessAnswerTests {
     private func end(of reply: ScriptedNode.Reply) async throws -> String {
         let node = try ScriptedNode { _ in reply }
         defer { node.stop() }
-        let request = APIRequest(method: "PUT", target: "/cluster/v1/registers/r", body: Array("1".utf8))
+        let request = ClientRequest(method: "PUT", target: "/cluster/v1/registers/r", body: Array("1".utf8))
         return Self.name(await MnemeDatabase.send(request, on: NodeConnection(node.endpoint)))
     }
 
@@ -38,7 +38,7 @@ struct HarnessAnswerTests {
 
     @Test func `what never left this process has not happened`() async throws {
         let connection = NodeConnection(try ScriptedNode.deadEndpoint())
-        let request = APIRequest(method: "PUT", target: "/cluster/v1/registers/r", body: Array("1".utf8))
+        let request = ClientRequest(method: "PUT", target: "/cluster/v1/registers/r", body: Array("1".utf8))
         #expect(Self.name(await MnemeDatabase.send(request, on: connection)) == "failed")
     }
 
@@ -46,8 +46,8 @@ struct HarnessAnswerTests {
         let node = try ScriptedNode { $0.target == "/first" ? .json(200, "{}") : .rawThenClose("") }
         defer { node.stop() }
         let connection = NodeConnection(node.endpoint)
-        _ = await MnemeDatabase.send(APIRequest(method: "POST", target: "/first"), on: connection)
-        _ = await MnemeDatabase.send(APIRequest(method: "POST", target: "/second"), on: connection)
+        _ = await MnemeDatabase.send(ClientRequest(method: "POST", target: "/first"), on: connection)
+        _ = await MnemeDatabase.send(ClientRequest(method: "POST", target: "/second"), on: connection)
         #expect(node.requests.count { $0.target == "/second" } == 1)
     }
 }

@@ -224,14 +224,14 @@ struct MemoryClientTests {
         defer { node.stop() }
         let client = client([node.endpoint])
         // So that the write finds a connection that was used before.
-        _ = try await client.sendOnce(APIRequest(method: "GET", target: "/"), to: 0)
+        _ = try await client.sendOnce(ClientRequest(method: "GET", target: "/"), to: 0)
         await #expect(throws: ClientError.self) {
-            try await client.sendOnce(APIRequest(method: "POST", target: "/once", body: []), to: 0)
+            try await client.sendOnce(ClientRequest(method: "POST", target: "/once", body: []), to: 0)
         }
         #expect(node.requests.count { $0.method == "POST" } == 1)
         await #expect(throws: ClientError.self) {
-            let keyed = APIRequest(method: "POST", target: "/keyed", body: [], idempotencyKey: "k")
-            _ = try await client.sendOnce(APIRequest(method: "GET", target: "/"), to: 0)
+            let keyed = ClientRequest(method: "POST", target: "/keyed", body: [], idempotencyKey: "k")
+            _ = try await client.sendOnce(ClientRequest(method: "GET", target: "/"), to: 0)
             return try await client.sendOnce(keyed, to: 0)
         }
         #expect(node.requests.count { $0.target == "/keyed" } == 2)
@@ -248,10 +248,10 @@ struct MemoryClientTests {
         itself.withLock { $0 = node }
         defer { node.stop() }
         let client = client([node.endpoint])
-        _ = try await client.sendOnce(APIRequest(method: "GET", target: "/"), to: 0)
+        _ = try await client.sendOnce(ClientRequest(method: "GET", target: "/"), to: 0)
         let error = await #expect(throws: ClientError.self) {
             try await client.sendOnce(
-                APIRequest(method: "POST", target: "/", body: [], idempotencyKey: "k"), to: 0)
+                ClientRequest(method: "POST", target: "/", body: [], idempotencyKey: "k"), to: 0)
         }
         guard case .allEndpointsFailed(_, let key) = error else {
             Issue.record("\(String(describing: error))")

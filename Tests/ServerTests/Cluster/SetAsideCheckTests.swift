@@ -1,5 +1,5 @@
+import ClusterTools
 import Foundation
-import Operations
 import Server
 import Testing
 

@@ -6,7 +6,7 @@ import StateMachine
 import Synchronization
 import Testing
 
-@testable import Server
+@testable import Federation
 
 @Suite struct PeerDeliveryTests {
     private static func response(

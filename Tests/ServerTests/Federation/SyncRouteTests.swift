@@ -3,7 +3,8 @@ import JSON
 import StateMachine
 import Testing
 
-@testable import Server
+@testable import HTTP
+@testable import Operations
 
 @Suite struct SyncRouteTests {
     private static func memory(

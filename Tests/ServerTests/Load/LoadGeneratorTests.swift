@@ -6,7 +6,8 @@ import NIOCore
 import NIOPosix
 import Testing
 
-@testable import Operations
+@testable import ClusterTools
+@testable import Drills
 
 @Suite struct LoadGeneratorTests {
     @Test func `quantiles are right to one part in 128, from microseconds to minutes`() {
@@ -35,11 +36,11 @@ import Testing
     }
 
     @Test func `the same seed makes the same requests, another seed others`() throws {
-        var options = LoadOptions(endpoints: [.standard], operation: .memory, keys: 1000, titleWords: 2, seed: 7)
-        var first = LoadRequests(options: options, endpoint: .standard, client: 3, ids: [])
-        var again = LoadRequests(options: options, endpoint: .standard, client: 3, ids: [])
+        var options = LoadOptions(endpoints: [.default], operation: .memory, keys: 1000, titleWords: 2, seed: 7)
+        var first = LoadRequests(options: options, endpoint: .default, client: 3, ids: [])
+        var again = LoadRequests(options: options, endpoint: .default, client: 3, ids: [])
         options.seed = 8
-        var other = LoadRequests(options: options, endpoint: .standard, client: 3, ids: [])
+        var other = LoadRequests(options: options, endpoint: .default, client: 3, ids: [])
         let bytes = (0..<5).map { _ in first.next(key: nil) }
         #expect(bytes == (0..<5).map { _ in again.next(key: nil) })
         #expect(bytes != (0..<5).map { _ in other.next(key: nil) })
@@ -47,8 +48,8 @@ import Testing
 
     @Test func `a memory request carries JSON of exactly the size asked for`() throws {
         for size in [1, 2, 255, 256, 4096] {
-            let options = LoadOptions(endpoints: [.standard], operation: .memory, sizeBytes: size)
-            var requests = LoadRequests(options: options, endpoint: .standard, client: 0, ids: [])
+            let options = LoadOptions(endpoints: [.default], operation: .memory, sizeBytes: size)
+            var requests = LoadRequests(options: options, endpoint: .default, client: 0, ids: [])
             let text = String(buffer: requests.next(key: 42))
             let parts = text.components(separatedBy: "\r\n\r\n")
             try #require(parts.count == 2)
@@ -69,9 +70,9 @@ import Testing
             ("--title-words", { $0.titleWords = 9 }), ("--timeout", { $0.timeoutSeconds = 0 }),
         ]
         for (name, spoil) in cases {
-            var options = LoadOptions(endpoints: [.standard])
+            var options = LoadOptions(endpoints: [.default])
             spoil(&options)
-            let error = #expect(throws: OperationsError.self) { try options.validate() }
+            let error = #expect(throws: ToolError.self) { try options.validate() }
             #expect(error?.description.hasPrefix(name) == true)
         }
     }
@@ -119,7 +120,7 @@ import Testing
 
     @Test func `a server that never answers is an error, not a hang`() async throws {
         try await withServers(1, answering: { _ in .silence }) { endpoints, _ in
-            let error = await #expect(throws: OperationsError.self) {
+            let error = await #expect(throws: ToolError.self) {
                 try await LoadGenerator.run(
                     LoadOptions(
                         endpoints: endpoints, clients: 1, seconds: 0.5, operation: .register, keys: 5,
@@ -138,7 +139,7 @@ import Testing
         }
         let empty = #"{"count":0,"memories":[]}"#
         try await withServers(1, answering: { _ in .answer(status: 200, body: empty) }) { endpoints, _ in
-            let error = await #expect(throws: OperationsError.self) {
+            let error = await #expect(throws: ToolError.self) {
                 try await LoadGenerator.run(LoadOptions(endpoints: endpoints, operation: .getMemory))
             }
             #expect(error?.description.contains("--op fill-memory") == true)

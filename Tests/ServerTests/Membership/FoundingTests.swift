@@ -221,7 +221,7 @@ struct FoundingTests {
     }
 
     @Test func `an age is only known after a confirmation, and counts from when it was asked for`() {
-        let freshness = Freshness()
+        let freshness = StateAge()
         #expect(freshness.age(nowNanoseconds: 5) == nil)
         #expect(freshness.shouldRefresh(nowNanoseconds: 1_000_000_000))
         #expect(!freshness.shouldRefresh(nowNanoseconds: 9_000_000_000), "one look at a time")

@@ -2,7 +2,7 @@ import JSON
 import Synchronization
 import Testing
 
-@testable import Server
+@testable import Service
 
 /// A cluster that remembers what it was asked and answers what a test set.
 final class ScriptedClusterService: ClusterService {

@@ -3,6 +3,7 @@ import Raft
 import Testing
 
 @testable import Server
+@testable import Service
 
 @Suite("Changes of membership, step by step")
 struct MembershipServiceTests {

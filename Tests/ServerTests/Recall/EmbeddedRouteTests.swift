@@ -6,6 +6,9 @@ import Logging
 import Synchronization
 import Testing
 
+@testable import API
+@testable import HTTP
+@testable import Operations
 @testable import Server
 @testable import StateMachine
 
@@ -26,7 +29,8 @@ private struct Axes: TextEmbedding {
 @Suite struct EmbeddedRouteTests {
     private static func run(_ body: (MemoryAPI) async throws -> Void) async throws {
         let embedding = EmbeddingService(Axes())
-        let api = MemoryAPI(service: try LocalService(vectorModel: embedding.model), embedding: embedding)
+        let api = MemoryAPI(
+            MemoryOperations(service: try LocalService(vectorModel: embedding.model), embedding: embedding))
         do {
             try await body(api)
         } catch {
@@ -143,7 +147,7 @@ private struct Axes: TextEmbedding {
 
     @Test func `a report of vectors says what it is short of`() {
         let report = VectorReport(vectors: 7, rows: 9, unlinked: 2, bytes: 4_096, refused: 1, refusal: "no room")
-        let document = MemoryAPI.document(report)
+        let document = NodeRoutes.document(report)
         #expect(
             document.text
                 == #"{"count":7,"last_refusal":"no room","memories":9,"memory_bytes":4096,"refused":1,"unlinked":2}"#)

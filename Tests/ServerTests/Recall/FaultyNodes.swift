@@ -7,7 +7,7 @@ import Foundation
 import JSON
 import Synchronization
 
-@testable import Operations
+@testable import Drills
 
 final class FaultyNodes: Sendable {
     enum Fault: String, Sendable, CaseIterable {
@@ -117,7 +117,7 @@ final class FaultyNodes: Sendable {
 
         /// Whatever holds the word of its own that the question asks for.
         private func recall(_ query: [String: String]) -> ScriptedNode.Reply {
-            var question = FreshnessQuestion(context: query["context"] ?? "", ranking: .standard)
+            var question = FreshnessQuestion(context: query["context"] ?? "", ranking: .default)
             question.namespace = query["namespace"]
             question.reachesSubtree = query["subtree"] == "true"
             question.tag = query["tags"]

@@ -3,14 +3,16 @@
 /// Owns: their directories, and that every node has ended before a test does. Must never: need a file that a fresh checkout
 /// does not have.
 import Client
+import ClusterTools
 import Foundation
 import Logging
-import Operations
 import StateMachine
 import Synchronization
 import Testing
 
+@testable import Operations
 @testable import Server
+@testable import Service
 
 /// A bag of words: each adds to, or takes from, one of a few numbers. The same text has the same vector everywhere, and
 /// texts that share words are near each other.
@@ -55,7 +57,7 @@ enum FreshnessCluster {
             for (server, stop) in zip(servers, stops) {
                 group.addTask {
                     let end = try await server.run(until: stop.stream)
-                    guard case .stopped = end else { throw OperationsError("a node ended by itself: \(end)") }
+                    guard case .stopped = end else { throw ToolError("a node ended by itself: \(end)") }
                 }
             }
             group.addTask {
@@ -111,7 +113,7 @@ final class NodeBehind: MemoryService {
     }
 
     func readBarrier(
-        _ consistency: Server.Consistency, timeoutMilliseconds: Int
+        _ consistency: Service.Consistency, timeoutMilliseconds: Int
     ) async throws(ServiceError) -> ReadStamp {
         let stamp = try await ahead.readBarrier(consistency, timeoutMilliseconds: timeoutMilliseconds)
         if !consistency.isStale { hasCaughtUp.store(true, ordering: .releasing) }

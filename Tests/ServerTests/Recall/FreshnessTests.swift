@@ -6,8 +6,10 @@ import StateMachine
 import Synchronization
 import Testing
 
+@testable import API
+@testable import Drills
+@testable import HTTP
 @testable import Operations
-@testable import Server
 
 @Suite("Freshness of recall", .serialized, .timeLimit(.minutes(2)))
 struct FreshnessTests {
@@ -72,12 +74,12 @@ struct FreshnessTests {
         let (ahead, before) = (
             try LocalService(vectorModel: embedding.model), try LocalService(vectorModel: embedding.model)
         )
-        let other = MemoryAPI(service: ahead, embedding: embedding)
+        let other = MemoryAPI(MemoryOperations(service: ahead, embedding: embedding))
         let id = try #require(
             await other.send("POST", "/api/v1/memories", #"{"title":"Garden","content":"seeds for the spring"}"#)
                 .json["id"]?.stringValue)
         let behind = NodeBehind(ahead: ahead, before: isBehind ? before : ahead)
-        let changed = await MemoryAPI(service: behind, embedding: embedding).send(
+        let changed = await MemoryAPI(MemoryOperations(service: behind, embedding: embedding)).send(
             "PUT", "/api/v1/memories/\(id)", change)
         #expect(changed.status == 200, "\(changed.text)")
         let title = try #require(changed.json["title"]?.stringValue)
@@ -98,7 +100,7 @@ extension MemoryAPI {
     fileprivate func send(_ method: String, _ target: String, _ json: String) async -> APIResponse {
         let parts = target.split(separator: "?", maxSplits: 1)
         return await respond(
-            to: Server.APIRequest(
+            to: HTTP.APIRequest(
                 method: method, path: String(parts[0]), rawQuery: parts.count > 1 ? String(parts[1]) : nil,
                 headers: APIHeaders(json.isEmpty ? [] : [("Content-Type", "application/json")]),
                 body: Array(json.utf8), bodyExceedsLimit: false))
@@ -122,7 +124,7 @@ extension MemoryAPI {
     private func verdict(
         _ hits: [MemoryRecord], wanted: Bool = true, _ change: (inout FreshnessQuestion) -> Void = { _ in }
     ) -> [String] {
-        var question = FreshnessQuestion(context: "words", ranking: .standard)
+        var question = FreshnessQuestion(context: "words", ranking: .default)
         change(&question)
         let judge = FreshnessJudge(
             question: question, wanted: wanted ? kept : nil, own: ["kept": kept], gone: ["gone"],

@@ -3,7 +3,8 @@
 import JSON
 import Testing
 
-@testable import Server
+@testable import Operations
+@testable import Webhooks
 
 @Suite struct WebhookAddressTests {
     @Test("a name that stands for a private machine is not connected to, nor is loopback under another name")

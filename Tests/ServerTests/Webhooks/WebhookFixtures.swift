@@ -5,12 +5,12 @@
 import Logging
 import NIOCore
 import Raft
-import Server
 import Synchronization
 import Testing
 
-@testable import Server
+@testable import Service
 @testable import StateMachine
+@testable import Webhooks
 
 /// Rings at every event; who waits looks again whether its condition holds.
 final class Bell: Sendable {

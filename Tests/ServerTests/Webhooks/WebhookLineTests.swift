@@ -2,7 +2,7 @@
 import StateMachine
 import Testing
 
-@testable import Server
+@testable import Webhooks
 
 @Suite struct WebhookLineTests {
     private static let second: UInt64 = 1_000_000_000

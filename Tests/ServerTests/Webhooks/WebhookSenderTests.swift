@@ -9,7 +9,7 @@ import TLS
 import TestCertificates
 import Testing
 
-@testable import Server
+@testable import Webhooks
 
 @Suite struct WebhookSenderTests {
     private static let message = WebhookMessage(.example(), secretHash: [], nowNanoseconds: TestClock.start)

@@ -4,6 +4,7 @@ import StateMachine
 import Testing
 
 @testable import Server
+@testable import Webhooks
 
 @Suite struct WebhookTests {
     private static let hook = "https://example.com/hook"

@@ -4,9 +4,9 @@
 /// ("Range ... serializable", etcd API reference), a partition must make the harness report stale reads.
 /// Owns: the command lines of Debian's `etcd` and the start-up of its cluster. Must never: change what is judged.
 import Client
+import ClusterTools
 import Foundation
 import JSON
-import Operations
 import Synchronization
 
 public final class EtcdDatabase: Database {
@@ -38,7 +38,7 @@ public final class EtcdDatabase: Database {
         let count = options.founders
         founderCount = count
         nodes = (0..<count).map { NodeProcess(name: "n\($0 + 1)", logPath: "\(options.directory)/n\($0 + 1).log") }
-        let ports = try operating { () throws(OperationsError) in try LoopbackPorts.free(3 * count) }
+        let ports = try operating { () throws(ToolError) in try LoopbackPorts.free(3 * count) }
         clientPorts = Array(ports[..<count])
         peerPorts = Array(ports[count..<2 * count])
         proxyPorts = Array(ports[(2 * count)...])
@@ -73,7 +73,7 @@ public final class EtcdDatabase: Database {
 
     public func standing(of place: Int) async -> Standing? {
         guard nodes[place].isRunning, !nodes[place].isPaused else { return nil }
-        let request = APIRequest.post("/v3/maintenance/status", [:])
+        let request = ClientRequest.post("/v3/maintenance/status", [:])
         // Why it does not answer is the nemesis's business.
         guard let response = try? await connections[place].send(request, within: .seconds(1)), response.status == 200,
             let body = JSONValue(bytes: response.bodyBytes), let own = body["header"]?["member_id"]?.stringValue

@@ -10,7 +10,7 @@ extension MnemeDatabase {
         while true {
             var missing: [Int] = []
             for place in nodes.indices where nodes[place].isRunning {
-                let status = await json(APIRequest(method: "GET", target: "/cluster/v1/status"), place)
+                let status = await json(ClientRequest(method: "GET", target: "/cluster/v1/status"), place)
                 if status?["clock"]?["agreed_seconds_ago"]?.integerValue == nil { missing.append(place) }
             }
             guard !missing.isEmpty, ContinuousClock.now < deadline, await pause(.milliseconds(100)) else {

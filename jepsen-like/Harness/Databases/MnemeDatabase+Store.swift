@@ -23,7 +23,7 @@ extension MnemeDatabase {
     }
 
     private func read(_ key: String, consistency: String?, _ connection: NodeConnection) async -> Answer {
-        var request = APIRequest(method: "GET", target: MnemeDatabase.target(key))
+        var request = ClientRequest(method: "GET", target: MnemeDatabase.target(key))
         if let consistency { request.headers.append(.init("X-Consistency", consistency)) }
         let answer = await MnemeDatabase.exchange(request, on: connection)
         guard case .answered(let response) = answer else { return answer.readFailure }
@@ -41,7 +41,7 @@ extension MnemeDatabase {
     private func write(
         _ key: String, _ value: JSONValue, _ condition: StoreOperation.Condition, _ connection: NodeConnection
     ) async -> Answer {
-        var request = APIRequest(method: "PUT", target: MnemeDatabase.target(key), body: value.encoded())
+        var request = ClientRequest(method: "PUT", target: MnemeDatabase.target(key), body: value.encoded())
         switch condition {
         case .always: break
         case .absent: request.headers.append(.init("If-None-Match", "*"))
@@ -51,7 +51,7 @@ extension MnemeDatabase {
     }
 
     private func elements(of set: String, _ connection: NodeConnection) async -> Answer {
-        let request = APIRequest(method: "GET", target: "/api/v1/memories?limit=1000&namespace=\(set)")
+        let request = ClientRequest(method: "GET", target: "/api/v1/memories?limit=1000&namespace=\(set)")
         let answer = await MnemeDatabase.exchange(request, on: connection)
         guard case .answered(let response) = answer else { return answer.readFailure }
         guard response.status == 200, let body = JSONValue(bytes: response.bodyBytes),
@@ -77,7 +77,7 @@ extension MnemeDatabase {
         }
     }
 
-    static func exchange(_ request: APIRequest, on connection: NodeConnection) async -> Exchange {
+    static func exchange(_ request: ClientRequest, on connection: NodeConnection) async -> Exchange {
         do throws(ExchangeError) {
             return .answered(try await connection.send(request, within: requestLimit))
         } catch {
@@ -86,7 +86,7 @@ extension MnemeDatabase {
     }
 
     /// Sends a write and says how it ended (docs/consistency.md, "Writes").
-    public static func send(_ request: APIRequest, on connection: NodeConnection) async -> Answer {
+    public static func send(_ request: ClientRequest, on connection: NodeConnection) async -> Answer {
         switch await exchange(request, on: connection) {
         case .lost(let error):
             return error.mayHaveTakenEffect ? .unknown(error.description) : .failed(error.description)
@@ -120,18 +120,18 @@ extension MnemeDatabase {
     }
 }
 
-extension APIRequest {
-    static func post(_ target: String, _ body: JSONValue, headers: [Header] = []) -> APIRequest {
+extension ClientRequest {
+    static func post(_ target: String, _ body: JSONValue, headers: [Header] = []) -> ClientRequest {
         with("POST", target, body, headers: headers)
     }
-    static func with(_ method: String, _ target: String, _ body: JSONValue, headers: [Header] = []) -> APIRequest {
-        APIRequest(method: method, target: target, headers: headers, body: body.encoded())
+    static func with(_ method: String, _ target: String, _ body: JSONValue, headers: [Header] = []) -> ClientRequest {
+        ClientRequest(method: method, target: target, headers: headers, body: body.encoded())
     }
 }
 
 extension MnemeDatabase {
     /// Asks something that changes nothing. 404 is an answer too: there is no such thing.
-    static func read(_ request: APIRequest, on connection: NodeConnection) async -> Answer {
+    static func read(_ request: ClientRequest, on connection: NodeConnection) async -> Answer {
         let answer = await exchange(request, on: connection)
         guard case .answered(let response) = answer else { return answer.readFailure }
         if response.status == 404 { return .ok(.null, version: nil, index: index(response)) }
@@ -152,7 +152,7 @@ extension MnemeDatabase {
         var rows: [JSONValue] = []
         var cursor = ""
         while true {
-            let page = APIRequest(method: "GET", target: "\(target)&cursor=\(QueryString.percentEncoded(cursor))")
+            let page = ClientRequest(method: "GET", target: "\(target)&cursor=\(QueryString.percentEncoded(cursor))")
             let answer = await read(page, on: connection)
             guard case .ok(let body, _, let index) = answer, let found = body[field]?.arrayValue else { return answer }
             rows += found

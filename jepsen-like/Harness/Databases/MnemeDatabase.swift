@@ -2,9 +2,9 @@
 ///
 /// Owns: ports, directories and command lines. Must never: talk to a node but through its public API.
 import Client
+import ClusterTools
 import Foundation
 import JSON
-import Operations
 import Synchronization
 
 public final class MnemeDatabase: Database {
@@ -66,7 +66,7 @@ public final class MnemeDatabase: Database {
         founderCount = options.founders
         nodes = (0..<count).map { NodeProcess(name: "n\($0 + 1)", logPath: "\(options.directory)/n\($0 + 1).log") }
         if options.namespaces == nil {
-            let ports = try operating { () throws(OperationsError) in try LoopbackPorts.free(3 * count) }
+            let ports = try operating { () throws(ToolError) in try LoopbackPorts.free(3 * count) }
             httpPorts = Array(ports[..<count])
             raftPorts = Array(ports[count..<2 * count])
             proxyPorts = Array(ports[(2 * count)...])
@@ -161,7 +161,7 @@ public final class MnemeDatabase: Database {
     // MARK: questions
 
     public func standing(of place: Int) async -> Standing? {
-        let request = APIRequest(method: "GET", target: "/cluster/v1/status")
+        let request = ClientRequest(method: "GET", target: "/cluster/v1/status")
         guard let body = await json(request, place) else { return nil }
         let number = { (key: String) in UInt64(body[key]?.integerValue ?? 0) }
         let role = body["role"]?.stringValue ?? "unknown"
@@ -171,7 +171,7 @@ public final class MnemeDatabase: Database {
     }
 
     /// A question to one node that does not go into the history; nil when it does not answer with 200.
-    public func json(_ request: APIRequest, _ place: Int, within limit: Duration = .seconds(1)) async -> JSONValue? {
+    public func json(_ request: ClientRequest, _ place: Int, within limit: Duration = .seconds(1)) async -> JSONValue? {
         guard nodes[place].isRunning, !nodes[place].isPaused else { return nil }
         // Why it does not answer is the nemesis's business.
         guard let response = try? await connections[place].send(request, within: limit), response.status == 200 else {

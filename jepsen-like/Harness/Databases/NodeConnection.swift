@@ -20,7 +20,7 @@ public actor NodeConnection {
     deinit { connection?.close() }
 
     /// - Returns: any answer, whatever its status.
-    public func send(_ request: APIRequest, within limit: Duration) async throws(ExchangeError) -> HTTPResponse {
+    public func send(_ request: ClientRequest, within limit: Duration) async throws(ExchangeError) -> HTTPResponse {
         let bytes: ByteBuffer
         do throws(ClientError) { bytes = try request.encoded(for: endpoint) } catch {
             throw .malformed("the harness made a bad request: \(error)")

@@ -65,11 +65,11 @@ struct MeshStory {
                 let body: JSONValue = ["title": .string("\(thing) memory \(name)")]
                 _ = try await change("rename", "memory", to: live(name, content), put(id, body))
             case 6..<9:
-                let request = APIRequest.post("/api/v1/archive", ["ids": [.string(id)]])
+                let request = ClientRequest.post("/api/v1/archive", ["ids": [.string(id)]])
                 _ = try await change("archive", "memory", to: StoreFacts.archived, request)
                 isArchived = true
             default:
-                let request = APIRequest(method: "DELETE", target: "/api/v1/memories/\(id)")
+                let request = ClientRequest(method: "DELETE", target: "/api/v1/memories/\(id)")
                 _ = try await change("delete", "memory", to: nil, request)
                 return
             }
@@ -92,7 +92,7 @@ struct MeshStory {
         case 1:
             let end = "2031-01-01T00:00:00+00:00"
             body["valid_until"] = .string(end)
-            let request = APIRequest.post("/api/v1/kg/invalidate", .object(body))
+            let request = ClientRequest.post("/api/v1/kg/invalidate", .object(body))
             _ = try await change("end", "link", to: "\(relation) until \(end)", request)
         default: break
         }
@@ -109,7 +109,7 @@ struct MeshStory {
         if let told = answer["pending_id"]?.stringValue { id = told } else { id = try await pendingID() }
         let isApproval = worker.dice.chance(2, of: 3)
         if worker.dice.chance(1, of: 6) { return }
-        var request = APIRequest.post("/api/v1/pending/\(id)/\(isApproval ? "approve" : "reject")", [:])
+        var request = ClientRequest.post("/api/v1/pending/\(id)/\(isApproval ? "approve" : "reject")", [:])
         request.headers.append(.init("X-Agent-Id", "ada"))
         let end = isApproval ? "approved: \(live(name, content))" : "rejected"
         let decided = try await change(isApproval ? "approve" : "reject", "request", to: end, request)
@@ -132,7 +132,7 @@ struct MeshStory {
         for _ in 0..<Int.random(in: 1...2, using: &worker.dice) {
             _ = try await change("govern", "standard", to: "set", .post(target, ["governance": ["write": "any"]]))
             guard worker.dice.chance(2, of: 3) else { return }
-            _ = try await change("clear", "standard", to: nil, APIRequest(method: "DELETE", target: target))
+            _ = try await change("clear", "standard", to: nil, ClientRequest(method: "DELETE", target: target))
         }
     }
 
@@ -164,7 +164,7 @@ struct MeshStory {
     private func live(_ name: String, _ content: String) -> String {
         StoreFacts.text(name: name, content: content, tags: [content])
     }
-    private func put(_ id: String, _ body: JSONValue) -> APIRequest { .with("PUT", "/api/v1/memories/\(id)", body) }
+    private func put(_ id: String, _ body: JSONValue) -> ClientRequest { .with("PUT", "/api/v1/memories/\(id)", body) }
 
     private func memory(_ kind: String, _ name: String, _ content: String, of thing: String? = nil) -> JSONValue {
         let thing = thing ?? self.thing
@@ -176,7 +176,7 @@ struct MeshStory {
 
     /// - Returns: its id.
     private mutating func store(_ kind: String, _ name: String, _ content: String) async throws(End) -> String {
-        let request = APIRequest.post("/api/v1/memories", memory(kind, name, content))
+        let request = ClientRequest.post("/api/v1/memories", memory(kind, name, content))
         let answer = try await change("store", kind, to: live(name, content), request)
         // An answer that too few stores have it does not name it.
         if let id = answer["id"]?.stringValue { return id }
@@ -198,7 +198,7 @@ struct MeshStory {
     }
 
     private mutating func ask(_ target: String, _ field: String) async throws(End) -> [JSONValue] {
-        let request = APIRequest(method: "GET", target: target)
+        let request = ClientRequest(method: "GET", target: target)
         guard case .ok(let body, _, _) = await MnemeDatabase.read(request, on: connection()),
             let rows = body[field]?.arrayValue
         else { throw End() }
@@ -213,7 +213,7 @@ struct MeshStory {
     /// - Parameter value: what the fact is once the change happened.
     /// - Returns: the answer, which says nothing when too few stores took the change in time.
     private mutating func change(
-        _ how: String, _ kind: String, of thing: String? = nil, to value: String?, _ request: APIRequest
+        _ how: String, _ kind: String, of thing: String? = nil, to value: String?, _ request: ClientRequest
     ) async throws(End) -> JSONValue {
         await pause(worker.dice.wait(meanMilliseconds: Self.pauseMilliseconds))
         guard !worker.bed.isCalm else { throw End() }
@@ -228,7 +228,7 @@ struct MeshStory {
     }
 
     /// A store that too few others answered says so with 503, and has the change all the same.
-    private static func send(_ request: APIRequest, on connection: NodeConnection) async -> Answer {
+    private static func send(_ request: ClientRequest, on connection: NodeConnection) async -> Answer {
         let response: HTTPResponse
         do throws(ExchangeError) {
             response = try await connection.send(request, within: MnemeDatabase.requestLimit)

@@ -36,7 +36,9 @@ struct StoreFacts {
 
     /// - Returns: nil when the store does not answer.
     static func ofFormer(_ place: Int, _ mesh: StoreMesh) async -> [String: String]? {
-        guard let state = await mesh.ask(place, APIRequest(method: "GET", target: "/_test/state")) else { return nil }
+        guard let state = await mesh.ask(place, ClientRequest(method: "GET", target: "/_test/state")) else {
+            return nil
+        }
         func rows(_ name: String) -> [JSONValue] { state[name]?.arrayValue ?? [] }
         var view = StoreFacts()
         view.take(memories: rows("memories"), withRows: false)
@@ -54,7 +56,7 @@ struct StoreFacts {
     static func ofMneme(_ endpoint: Endpoint, known: (String) -> [String]) async -> [String: String]? {
         let connection = NodeConnection(endpoint)
         func get(_ target: String) async -> JSONValue? {
-            let request = APIRequest(method: "GET", target: target)
+            let request = ClientRequest(method: "GET", target: target)
             guard case .ok(let body, _, _) = await MnemeDatabase.read(request, on: connection) else { return nil }
             return body
         }

@@ -4,10 +4,10 @@
 /// that its answer says whether a change was heard everywhere: what was not, it never tells again.
 /// Owns: the processes beside the cluster, and their command lines. Must never: start or stop a node of the cluster.
 import Client
+import ClusterTools
 import Foundation
 import JSON
 import Judges
-import Operations
 
 public final class StoreMesh: Sendable {
     /// By place; the judge knows them by these names.
@@ -39,7 +39,7 @@ public final class StoreMesh: Sendable {
         }
         try RunDirectory.make(directory)
         let links = Link.all(of: StoreMesh.names.count).sorted { ($0.from, $0.to) < ($1.from, $1.to) }
-        let free = try operating { () throws(OperationsError) in
+        let free = try operating { () throws(ToolError) in
             try LoopbackPorts.free(links.count + StoreMesh.formerPlaces.count)
         }
         ports = Dictionary(uniqueKeysWithValues: zip(links, free))
@@ -103,7 +103,7 @@ public final class StoreMesh: Sendable {
         try node.start(launch)
         if let group = node.processID { try guardian.watch(group: group, of: node.logPath) }
         let deadline = ContinuousClock.now + Self.startLimit
-        while await ask(place, APIRequest(method: "GET", target: "/api/v1/health")) == nil {
+        while await ask(place, ClientRequest(method: "GET", target: "/api/v1/health")) == nil {
             guard node.isRunning, ContinuousClock.now < deadline, await pause(.milliseconds(50)) else {
                 throw HarnessError("\(node.name) does not answer after its start\(NodeLogs.tail(node.logPath))")
             }
@@ -153,7 +153,7 @@ public final class StoreMesh: Sendable {
     }
 
     /// A question to a store beside the cluster that does not go into the history; nil when it does not answer with 200.
-    func ask(_ place: Int, _ request: APIRequest) async -> JSONValue? {
+    func ask(_ place: Int, _ request: ClientRequest) async -> JSONValue? {
         let endpoint = place == 1 ? single.endpoint(of: 0) : formerEndpoints[place - Self.formerPlaces[0]]
         // Why it does not answer is the nemesis's business.
         guard let response = try? await NodeConnection(endpoint).send(request, within: .seconds(5)),

@@ -37,7 +37,7 @@ enum Ballast {
             let connection = NodeConnection(mneme.endpoint(of: leader))
             var isTaken = true
             while isTaken, !Task.isCancelled {
-                let request = APIRequest.with(
+                let request = ClientRequest.with(
                     "PUT", "/cluster/v1/registers/\(key)", .string(text(bytes, &dice)))
                 // Whatever becomes of it: only the next one matters.
                 let answer = try? await connection.send(request, within: .seconds(2))

@@ -51,7 +51,7 @@ public struct ReplaceNemesis: Nemesis {
         if isAway { await mneme.proxy?.set(links, LinkRule(cut: .drop)) }
         // It ends by itself when it hears that it was removed.
         mneme.nodes[place].expectItsEnd()
-        let request = APIRequest.with("DELETE", "/cluster/v1/members/\(id)", ["wait_ms": 15_000])
+        let request = ClientRequest.with("DELETE", "/cluster/v1/members/\(id)", ["wait_ms": 15_000])
         _ = await mneme.json(request, helper, within: .seconds(20))
         let detail: JSONValue = ["removed": .integer(Int64(id)), "away": .bool(isAway)]
         return Strike(nodes: [place], detail: detail) { () async throws(HarnessError) in
@@ -118,7 +118,7 @@ extension ReplaceNemesis {
 
 extension MnemeDatabase {
     func nodeID(of place: Int) async -> UInt64? {
-        await json(APIRequest(method: "GET", target: "/cluster/v1/status"), place)?["node_id"]?.integerValue
+        await json(ClientRequest(method: "GET", target: "/cluster/v1/status"), place)?["node_id"]?.integerValue
             .flatMap { UInt64(exactly: $0) }
     }
 
@@ -131,7 +131,7 @@ extension MnemeDatabase {
     /// Roles by id, as the leader has them; nil while nobody leads.
     func members() async -> [UInt64: String]? {
         guard let leader = await leader(),
-            let rows = await json(APIRequest(method: "GET", target: "/cluster/v1/members"), leader)?["members"]?
+            let rows = await json(ClientRequest(method: "GET", target: "/cluster/v1/members"), leader)?["members"]?
                 .arrayValue
         else { return nil }
         return Dictionary(

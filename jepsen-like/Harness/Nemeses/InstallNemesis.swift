@@ -91,7 +91,7 @@ public struct InstallNemesis: Nemesis {
 extension MnemeDatabase {
     /// What the log of a node reaches from and to; nil when it does not answer.
     func logExtent(of place: Int) async -> (first: UInt64, last: UInt64)? {
-        guard let body = await json(APIRequest(method: "GET", target: "/cluster/v1/status"), place),
+        guard let body = await json(ClientRequest(method: "GET", target: "/cluster/v1/status"), place),
             let first = body["first_index"]?.integerValue, let last = body["last_index"]?.integerValue
         else { return nil }
         return (UInt64(first), UInt64(last))

@@ -1,9 +1,9 @@
+import ClusterTools
 /// Faults of whole processes: killed, stopped in order, or standing still.
 ///
 /// Owns: these three. Evidence is another process id, an exit code, or the system's own word that a process is stopped.
 import Foundation
 import JSON
-import Operations
 
 public struct KillNemesis: Nemesis {
     public let name = "kill"

@@ -3,8 +3,8 @@
 /// Owns: waiting for a node that copes by itself, and `mneme recover` for one that gives up. Must never: rebuild a node that
 /// runs.
 import Client
+import ClusterTools
 import JSON
-import Operations
 
 extension MnemeDatabase {
     private static let repairLimit = Duration.seconds(40)
@@ -31,7 +31,7 @@ extension MnemeDatabase {
             let leading = found.compactMap(\.self).filter(\.isLeader).max { $0.term < $1.term }
             if let own = found[place], let leading, own.applied + 50 >= leading.committed {
                 // Damage shows when it is read: once through everything, before it counts as well.
-                let all = APIRequest(method: "GET", target: "/cluster/v1/digests?tables=true")
+                let all = ClientRequest(method: "GET", target: "/cluster/v1/digests?tables=true")
                 if await json(all, place, within: .seconds(20)) != nil { return refused }
             }
             guard ContinuousClock.now < deadline, await pause(.milliseconds(100)) else {

@@ -1,9 +1,9 @@
+import ClusterTools
 /// A network of its own for every node, where root allows it: a namespace with one address, joined by a bridge, cut by
 /// packet filters. It disturbs what a proxy cannot: the kernel's own connections.
 ///
 /// Owns: the namespaces and the bridge it made, and their names. Must never: touch anything of the machine's own network.
 import Foundation
-import Operations
 
 public struct NetworkNamespaces: Sendable {
     /// Runs a command of the system.

@@ -1,8 +1,8 @@
+import ClusterTools
 /// One node of the database under test, as a process that can be ended, stopped and started again.
 ///
 /// Owns: the child, and the knowledge of which ends were ours. Must never: signal anything but a child it started.
 import Foundation
-import Operations
 import Synchronization
 
 public final class NodeProcess: Sendable {
@@ -55,7 +55,7 @@ public final class NodeProcess: Sendable {
     public func start(_ launch: Launch) throws(HarnessError) {
         guard !isRunning else { return }
         noteEnd()
-        let child = try operating { () throws(OperationsError) in
+        let child = try operating { () throws(ToolError) in
             try ChildProcess(
                 executable: launch.executable, arguments: launch.arguments, outputPath: logPath,
                 environment: launch.environment)

@@ -1,8 +1,8 @@
+import ClusterTools
 /// A command of the system, run to its end.
 ///
 /// Owns: one child and its output. Must never: run a shell.
 import Foundation
-import Operations
 
 enum SystemCommand {
     private static let limit = Duration.seconds(20)
@@ -12,7 +12,7 @@ enum SystemCommand {
     static func run(_ words: [String], environment: [String: String] = [:]) async throws(HarnessError) -> String {
         let output = NSTemporaryDirectory() + "mneme-command-\(UInt64.random(in: .min ... .max))"
         defer { unlink(output) }
-        let child = try operating { () throws(OperationsError) in
+        let child = try operating { () throws(ToolError) in
             try ChildProcess(
                 executable: words[0], arguments: Array(words.dropFirst()), outputPath: output, environment: environment)
         }

@@ -1,8 +1,8 @@
+import ClusterTools
 /// After the last fault all nodes must come to hold the same, down to the last row.
 ///
 /// Owns: the wait for it, half a minute at most.
 import Judges
-import Operations
 
 enum Convergence {
     private static let limit = Duration.seconds(30)
@@ -13,7 +13,7 @@ enum Convergence {
         var judgement = Judgement("convergence")
         var places = Array(0..<mneme.founderCount)
         if bed.sabotage == .partialDigest { places.removeLast() }
-        do throws(OperationsError) {
+        do throws(ToolError) {
             let report = try await DigestComparison(places.map(mneme.endpoint), within: limit).run(content: true)
             for difference in report.differences { judgement.violated(difference) }
             judgement.fact("tables", report.tablesCompared)

@@ -1,6 +1,6 @@
 /// Why a run could not go on: the harness itself failed, or the cluster did not do what the next step needs.
 import Client
-import Operations
+import ClusterTools
 
 public struct HarnessError: Error, Sendable, CustomStringConvertible {
     public var description: String
@@ -10,12 +10,12 @@ public struct HarnessError: Error, Sendable, CustomStringConvertible {
         self.description = description
         self.isFinding = isFinding
     }
-    public init(_ error: OperationsError) { self.init(error.description) }
+    public init(_ error: ToolError) { self.init(error.description) }
 }
 
 /// Runs something of `Operations` and names its errors as ours.
-func operating<Value>(_ body: () throws(OperationsError) -> Value) throws(HarnessError) -> Value {
-    do throws(OperationsError) { return try body() } catch { throw HarnessError(error) }
+func operating<Value>(_ body: () throws(ToolError) -> Value) throws(HarnessError) -> Value {
+    do throws(ToolError) { return try body() } catch { throw HarnessError(error) }
 }
 
 /// Waits, unless the run is being ended.

@@ -1,3 +1,4 @@
+import ClusterTools
 /// One run: a cluster is started, used and hurt, healed, read a last time, and judged.
 ///
 /// Owns: the order of these, and that nothing is left behind whatever happens. Must never: pass a run in which
@@ -5,7 +6,6 @@
 import Foundation
 import JSON
 import Judges
-import Operations
 import Report
 
 public struct RunResult: Sendable {

@@ -25,8 +25,8 @@ struct CaseNode: Sendable {
         _ method: String, _ path: String, _ body: JSONValue? = nil, headers: [String: String] = [:],
         key: String? = nil, within limit: Duration = CaseNode.answerLimit
     ) async -> CaseReply {
-        let lines = headers.sorted { $0.key < $1.key }.map { APIRequest.Header($0.key, $0.value) }
-        let request = APIRequest(
+        let lines = headers.sorted { $0.key < $1.key }.map { ClientRequest.Header($0.key, $0.value) }
+        let request = ClientRequest(
             method: method, target: path, headers: lines, body: body?.encoded(), idempotencyKey: key)
         var event = Event(
             process: bed.uniqueNumber(), nanoseconds: 0, kind: .invoke, function: "\(method) \(path)", key: key,
@@ -41,7 +41,7 @@ struct CaseNode: Sendable {
         return reply
     }
 
-    private func exchange(_ request: APIRequest, _ limit: Duration) async -> Result<HTTPResponse, ExchangeError> {
+    private func exchange(_ request: ClientRequest, _ limit: Duration) async -> Result<HTTPResponse, ExchangeError> {
         // After Ctrl-C nothing new is begun, so that the case ends soon.
         guard !Task.isCancelled else { return .failure(.connectFailed("the run was interrupted")) }
         do throws(ExchangeError) {
@@ -105,14 +105,14 @@ struct CaseNode: Sendable {
     // MARK: reads
 
     /// Reads, and asks again while nobody can answer. What the node has at the moment comes at once.
-    func read(_ path: String, _ level: Consistency = .linearizable) async -> CaseReply {
+    func read(_ path: String, _ level: ReadLevel = .linearizable) async -> CaseReply {
         let headers = ["X-Consistency": level.rawValue]
         if level == .stale { return await send("GET", path, headers: headers) }
         return await patiently { await send("GET", path, headers: headers) }
     }
 
     /// - Returns: a member of the answer, null where there is nothing, or the words of a failure.
-    func value(_ path: String, _ key: String, _ level: Consistency = .linearizable) async -> JSONValue {
+    func value(_ path: String, _ key: String, _ level: ReadLevel = .linearizable) async -> JSONValue {
         let reply = await read(path, level)
         if reply.status == 404 { return .null }
         return reply.status == 200 ? reply[key] : .string(reply.summary)
@@ -120,7 +120,7 @@ struct CaseNode: Sendable {
 
     /// - Parameter field: nil gives the whole memory.
     /// - Returns: null when there is no such memory.
-    func memory(_ id: String, _ field: String? = nil, _ level: Consistency = .linearizable) async -> JSONValue {
+    func memory(_ id: String, _ field: String? = nil, _ level: ReadLevel = .linearizable) async -> JSONValue {
         let found = await value("/api/v1/memories/\(id)", "memory", level)
         guard let field, found.objectValue != nil else { return found }
         return found[field] ?? .null
@@ -134,7 +134,7 @@ struct CaseNode: Sendable {
     }
 
     /// Titles of all memories of a namespace, in order.
-    func titles(in namespace: String = CaseNode.namespace, _ level: Consistency = .linearizable) async -> JSONValue {
+    func titles(in namespace: String = CaseNode.namespace, _ level: ReadLevel = .linearizable) async -> JSONValue {
         let rows = await value("/api/v1/memories?limit=1000&namespace=\(namespace)", "memories", level)
         guard let rows = rows.arrayValue else { return rows }
         return .array(rows.compactMap { $0["title"]?.stringValue }.sorted().map { .string($0) })

@@ -1,10 +1,10 @@
+import ClusterTools
 /// Plays one named case on a cluster of its own.
 ///
 /// Owns: the cluster from its first start to its last file. Must never: let a case pass whose nodes differ afterwards,
 /// or leave anything behind but the evidence of one that did not hold.
 import JSON
 import Judges
-import Operations
 
 public struct CaseResult: Sendable {
     public var number: String
@@ -125,7 +125,7 @@ public struct CaseRun: Sendable {
             try await mneme.settled(places, within: settleLimit)
         }
         let report: DigestComparison.Report
-        do throws(OperationsError) {
+        do throws(ToolError) {
             report = try await DigestComparison(places.map(mneme.endpoint)).run(content: true)
         } catch {
             throw .unprovoked("the nodes could not be compared: \(error)")

@@ -27,8 +27,8 @@ extension NamedCase {
         try await a.update(id, ["content": "v2"]).expect(200)
         try stage.provoked("C still has v1", await c.memory(id, "content", .stale) == "v1")
         // 2. C is read at both strict levels while it lags. It may have to wait; it must not say v1.
-        let levels: [Consistency] = [.linearizable, .lease]
-        let ask: @Sendable (Consistency, Duration) async -> CaseReply = { level, limit in
+        let levels: [ReadLevel] = [.linearizable, .lease]
+        let ask: @Sendable (ReadLevel, Duration) async -> CaseReply = { level, limit in
             await c.send("GET", "/api/v1/memories/\(id)", headers: ["X-Consistency": level.rawValue], within: limit)
         }
         async let waiting = stage.atOnce(levels) { await ask($0, .seconds(15)) }

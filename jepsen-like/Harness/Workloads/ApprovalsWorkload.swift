@@ -33,7 +33,7 @@ public struct ApprovalsWorkload: Workload {
         }
     }
 
-    private static func setPolicy(_ policy: JSONValue, of namespace: String) -> APIRequest {
+    private static func setPolicy(_ policy: JSONValue, of namespace: String) -> ClientRequest {
         .post("/api/v1/namespaces/\(namespace)/standard", ["governance": policy])
     }
 
@@ -76,7 +76,7 @@ public struct ApprovalsWorkload: Workload {
         }
     }
 
-    private static func vote(_ agent: String, on pending: JSONValue?) -> APIRequest {
+    private static func vote(_ agent: String, on pending: JSONValue?) -> ClientRequest {
         .post(
             "/api/v1/pending/\(pending?.stringValue ?? "nothing")/approve", [:],
             headers: [.init("X-Agent-Id", agent)])
@@ -93,7 +93,7 @@ public struct ApprovalsWorkload: Workload {
         ]
         guard let id = await worker.tell("store", .post(memories, body))?["id"]?.stringValue else { return nil }
         let target = "\(memories)/\(id)"
-        var request = APIRequest(method: "DELETE", target: target, headers: [.init("X-Agent-Id", "ada")])
+        var request = ClientRequest(method: "DELETE", target: target, headers: [.init("X-Agent-Id", "ada")])
         if isConditional {
             guard let version = await worker.look("look", target, .null, shown: { _ in .null })?["etag"] else {
                 return nil

@@ -32,7 +32,7 @@ public struct BackupWorkload: Workload {
     @discardableResult
     private static func export(_ worker: inout Worker) async -> Answer {
         await worker.perform("read", shown: titles) {
-            await MnemeDatabase.read(APIRequest(method: "GET", target: "/api/v1/export"), on: $0)
+            await MnemeDatabase.read(ClientRequest(method: "GET", target: "/api/v1/export"), on: $0)
         }
     }
 
@@ -89,7 +89,7 @@ public struct BackupWorkload: Workload {
             guard case .ok = answer else { break }
         }
         if case .ok = answer {
-            answer = await MnemeDatabase.read(APIRequest(method: "GET", target: "/api/v1/export"), on: connection)
+            answer = await MnemeDatabase.read(ClientRequest(method: "GET", target: "/api/v1/export"), on: connection)
         }
         await single.stop()
         return answer

@@ -25,7 +25,7 @@ public struct BankWorkload: Workload {
 
     public func prepare(_ bed: TestBed) async throws(HarnessError) {
         let balances = JSONValue.object(JSONObject(Self.initial.map { ($0.key, .integer(Int64($0.value))) }))
-        let request = APIRequest.post(
+        let request = ClientRequest.post(
             "/api/v1/memories",
             ["title": "accounts", "content": .string(balances.text), "namespace": "bank", "tier": "long"])
         let answer = await MnemeDatabase.send(request, on: NodeConnection(bed.database.endpoint(of: 0)))
@@ -75,8 +75,8 @@ public struct BankWorkload: Workload {
     }
 
     /// - Parameter sent: the write as it is kept for later: key, content, and the version that it goes out from.
-    private static func request(_ sent: JSONValue, _ bed: TestBed) -> APIRequest {
-        var request = APIRequest.with(
+    private static func request(_ sent: JSONValue, _ bed: TestBed) -> ClientRequest {
+        var request = ClientRequest.with(
             "PUT", target(bed), ["content": sent["content"] ?? .null],
             headers: [.init("If-Match", "\"\(sent["version"]?.integerValue ?? 0)\"")])
         request.idempotencyKey = sent["key"]?.stringValue
@@ -99,7 +99,7 @@ public struct BankWorkload: Workload {
 
     /// - Returns: `ok` with the balances and the version of the memory that holds them.
     private static func balances(_ bed: TestBed, _ connection: NodeConnection) async -> Answer {
-        let answer = await MnemeDatabase.read(APIRequest(method: "GET", target: target(bed)), on: connection)
+        let answer = await MnemeDatabase.read(ClientRequest(method: "GET", target: target(bed)), on: connection)
         guard case .ok(let body, let version, let index) = answer else { return answer }
         guard let text = body["memory"]?["content"]?.stringValue, let balances = JSONValue(bytes: Array(text.utf8))
         else {

@@ -35,7 +35,7 @@ public struct ExpiryWorkload: Workload {
             .bool((body["memories"]?.arrayValue ?? []).contains { $0["id"] == id })
         }
         await worker.perform("look", id, shown: isThere) {
-            await MnemeDatabase.read(APIRequest(method: "GET", target: target), on: $0)
+            await MnemeDatabase.read(ClientRequest(method: "GET", target: target), on: $0)
         }
     }
 

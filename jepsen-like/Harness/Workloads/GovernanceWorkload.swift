@@ -22,7 +22,7 @@ public struct GovernanceWorkload: Workload {
         let policy: JSONValue = [
             "governance": ["write": "approve", "approver": ["consensus": .integer(Int64(Self.quorum))]]
         ]
-        var requests = [APIRequest.post("/api/v1/namespaces/\(Self.namespace)/standard", policy)]
+        var requests = [ClientRequest.post("/api/v1/namespaces/\(Self.namespace)/standard", policy)]
         for agent in Self.agents {
             requests.append(.post("/api/v1/agents", ["agent_id": .string(agent), "agent_type": "human"]))
         }
@@ -36,7 +36,7 @@ public struct GovernanceWorkload: Workload {
         let bed = worker.bed
         guard !worker.dice.chance(1, of: 3), let pending = bed.recent("pending", among: 6, &worker.dice) else {
             let title = "plan \(bed.uniqueNumber())"
-            let request = APIRequest.post(
+            let request = ClientRequest.post(
                 "/api/v1/memories",
                 ["title": .string(title), "content": "to be approved", "namespace": .string(Self.namespace)],
                 headers: [.init("X-Agent-Id", "ada")])
@@ -59,7 +59,7 @@ public struct GovernanceWorkload: Workload {
     private static func vote(
         _ decision: String, on pending: JSONValue, by agent: String, _ worker: inout Worker
     ) async -> Answer {
-        let request = APIRequest.post(
+        let request = ClientRequest.post(
             "/api/v1/pending/\(pending.stringValue ?? "")/\(decision)", [:], headers: [.init("X-Agent-Id", agent)])
         return await worker.perform(
             decision, ["pending": pending, "agent": .string(agent)], shown: Self.decision

@@ -18,7 +18,7 @@ extension Worker {
     }
 
     /// - Returns: the first definite answer, or the last unknown one.
-    func sendUntilKnown(_ request: APIRequest, from place: Int) async -> Answer {
+    func sendUntilKnown(_ request: ClientRequest, from place: Int) async -> Answer {
         var request = request
         if request.idempotencyKey == nil { request.idempotencyKey = freshKey() }
         var mayHaveHappened: String?

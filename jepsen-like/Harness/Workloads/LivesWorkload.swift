@@ -50,17 +50,18 @@ public struct LivesWorkload: Workload {
         let number = worker.bed.uniqueNumber()
         let (word, title) = (MemoryWorkload.word(number), JSONValue.string("life \(number)"))
         let memories = "/api/v1/memories"
-        let first = APIRequest.post(
+        let first = ClientRequest.post(
             memories, ["title": title, "content": "the first", "namespace": .string(namespace), "tier": "short"])
         guard let id = await worker.tell("store", first)?["id"] else { return }
-        let end = APIRequest.with("PUT", "\(memories)/\(id.stringValue ?? "")", ["expires_at": "2001-01-01T00:00:00Z"])
+        let end = ClientRequest.with(
+            "PUT", "\(memories)/\(id.stringValue ?? "")", ["expires_at": "2001-01-01T00:00:00Z"])
         guard await worker.tell("end", end) != nil else { return }
         let now = JSONValue.string(UnixSeconds.text(UnixSeconds.now))
         let row: JSONValue = [
             "id": id, "title": title, "content": .string("there is a \(word) in it"), "namespace": .string(namespace),
             "created_at": now, "updated_at": now,
         ]
-        let second = APIRequest.post("/api/v1/import", ["memories": [row]])
+        let second = ClientRequest.post("/api/v1/import", ["memories": [row]])
         guard await worker.tell("import", second) != nil else { return }
         let life: JSONValue = ["id": id, "word": .string(word), "end": .null]
         await recall(life, as: "import", &worker)

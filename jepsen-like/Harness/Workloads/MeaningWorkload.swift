@@ -4,9 +4,10 @@
 /// A vector may come a moment after its memory. So a memory has to be found from the first time on that anybody found it.
 /// Owns: the questions. Must never: change a memory, whose new vector could be late again; it is deleted or stays.
 import Client
+import ClusterTools
+import Drills
 import JSON
 import Judges
-import Operations
 
 public struct MeaningWorkload: Workload {
     public let name = "meaning"
@@ -31,7 +32,7 @@ public struct MeaningWorkload: Workload {
             let id = told["id"] ?? .null
             await worker.perform("delete", id, shown: { _ in .null }) {
                 await MnemeDatabase.send(
-                    APIRequest(method: "DELETE", target: "/api/v1/memories/\(id.stringValue ?? "")"), on: $0)
+                    ClientRequest(method: "DELETE", target: "/api/v1/memories/\(id.stringValue ?? "")"), on: $0)
             }
         case 4..<7: await Self.ask(told, isKnown: false, &worker)
         default:
@@ -70,7 +71,7 @@ public struct MeaningWorkload: Workload {
         let answer = await worker.perform(
             "recall", ["query": text, "expects": isKnown ? [id] : []], shown: ids
         ) {
-            await MnemeDatabase.read(APIRequest(method: "GET", target: target), on: $0)
+            await MnemeDatabase.read(ClientRequest(method: "GET", target: target), on: $0)
         }
         guard !isKnown, case .ok(let body, _, _) = answer, ids(body).arrayValue?.contains(id) == true else { return }
         worker.bed.remember("found", memory)

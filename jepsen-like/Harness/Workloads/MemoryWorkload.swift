@@ -33,7 +33,7 @@ public struct MemoryWorkload: Workload {
         case 5..<9:
             let word = Self.word(number)
             let content = JSONValue.string("the \(word) in the \(Self.crowdedWord(number)) was changed")
-            let request = APIRequest.with("PUT", target, ["content": content])
+            let request = ClientRequest.with("PUT", target, ["content": content])
             let input: JSONValue = ["id": id, "content": content, "word": .string(word)]
             let answer = await worker.perform("update", input, shown: { ["version": $0["version"] ?? .null] }) {
                 await MnemeDatabase.send(request, on: $0)
@@ -41,7 +41,7 @@ public struct MemoryWorkload: Workload {
             if case .ok = answer { worker.bed.remember("memories", ["id": id, "word": .string(word)]) }
         case 9..<11:
             await worker.perform("delete", id, shown: { _ in .null }) {
-                await MnemeDatabase.send(APIRequest(method: "DELETE", target: target), on: $0)
+                await MnemeDatabase.send(ClientRequest(method: "DELETE", target: target), on: $0)
             }
         case 11..<15: await Self.get(id, &worker)
         case 15..<18: await Self.find(known["word"]?.stringValue ?? "", &worker)
@@ -55,7 +55,7 @@ public struct MemoryWorkload: Workload {
     }
 
     private static func get(_ id: JSONValue, _ worker: inout Worker) async {
-        let request = APIRequest(method: "GET", target: "/api/v1/memories/\(id.stringValue ?? "")")
+        let request = ClientRequest(method: "GET", target: "/api/v1/memories/\(id.stringValue ?? "")")
         await worker.perform("get", id, shown: { $0["memory"]?["content"] ?? .null }) {
             await MnemeDatabase.read(request, on: $0)
         }
@@ -99,7 +99,7 @@ public struct MemoryWorkload: Workload {
             .array(((body["memories"] ?? body["results"])?.arrayValue ?? []).compactMap { $0["id"] })
         }
         await worker.perform(isRecall ? "recall" : "search", input, shown: ids) {
-            await MnemeDatabase.read(APIRequest(method: "GET", target: target), on: $0)
+            await MnemeDatabase.read(ClientRequest(method: "GET", target: target), on: $0)
         }
     }
 

@@ -55,7 +55,7 @@ public struct PoliciesWorkload: Workload {
                 "say-again", .post(Self.memories, Self.rules(of: Self.namespaces[1], "said again, \(number)")))
         case 9:
             let id = worker.bed.remembered("rules").last?.stringValue ?? ""
-            let request = APIRequest.with(
+            let request = ClientRequest.with(
                 "PUT", "\(Self.memories)/\(id)", ["metadata": ["mood": .integer(Int64(number))]])
             await worker.tell("change-rules", request)
         default: await Self.read(&worker)
@@ -85,7 +85,7 @@ public struct PoliciesWorkload: Workload {
         guard let id = await worker.tell("store", .post(memories, memory(number, in: "open")))?["id"]?.stringValue
         else { return }
         let promise: JSONValue = ["promise": "move", "expects": ["is_refused": true]]
-        let move = APIRequest.with("PUT", "\(memories)/\(id)", ["namespace": .string(namespaces[number % 2])])
+        let move = ClientRequest.with("PUT", "\(memories)/\(id)", ["namespace": .string(namespaces[number % 2])])
         await worker.tell("move", move, promise) { ["is_refused": .bool($0["refused"] != nil)] }
     }
 
@@ -93,11 +93,11 @@ public struct PoliciesWorkload: Workload {
     private static func end(_ number: Int, _ worker: inout Worker) async {
         let namespace = "guarded-\(number)"
         let standard = "/api/v1/namespaces/\(namespace)/standard"
-        let request = APIRequest.post(memories, memory(number, in: namespace))
+        let request = ClientRequest.post(memories, memory(number, in: namespace))
         guard await worker.tell("set-policy", .post(standard, policy)) != nil else { return }
         let closed: JSONValue = ["promise": "store", "expects": ["status": "pending"]]
         guard await worker.tell("store", request, closed, shown: { ["status": $0["status"] ?? .null] }) != nil,
-            await worker.tell("end-policy", APIRequest(method: "DELETE", target: standard)) != nil
+            await worker.tell("end-policy", ClientRequest(method: "DELETE", target: standard)) != nil
         else { return }
         let promise: JSONValue = ["promise": "ended", "expects": ["is_stored": true]]
         await worker.tell("store", request, promise) { ["is_stored": .bool($0["id"] != nil)] }

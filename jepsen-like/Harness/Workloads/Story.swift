@@ -13,7 +13,7 @@ extension Worker {
     /// - Returns: the body of the answer; nil when the story ends here.
     @discardableResult
     mutating func tell(
-        _ function: String, _ request: APIRequest, _ promise: JSONValue = .null,
+        _ function: String, _ request: ClientRequest, _ promise: JSONValue = .null,
         shown: (JSONValue) -> JSONValue = { _ in .null }
     ) async -> JSONValue? {
         let (sender, place) = (self, nextPlace())
@@ -30,7 +30,7 @@ extension Worker {
         _ function: String, _ target: String, _ promise: JSONValue, shown: (JSONValue) -> JSONValue
     ) async -> JSONValue? {
         let answer = await perform(function, promise, shown: shown) {
-            let answer = await MnemeDatabase.read(APIRequest(method: "GET", target: target), on: $0)
+            let answer = await MnemeDatabase.read(ClientRequest(method: "GET", target: target), on: $0)
             guard case .ok(let body, let version?, let index) = answer, var fields = body.objectValue else {
                 return answer
             }

@@ -35,7 +35,7 @@ public struct WatchWorkload: Workload {
 
     public func step(_ worker: inout Worker) async {
         let number = worker.bed.uniqueNumber()
-        let request = APIRequest.post(
+        let request = ClientRequest.post(
             "/api/v1/memories",
             ["title": .string("news \(number)"), "content": "to be told", "namespace": "news"])
         let key = JSONValue.integer(Int64(number))
@@ -47,7 +47,7 @@ public struct WatchWorkload: Workload {
     private static func list(_ worker: inout Worker) async {
         await worker.perform("list", shown: { $0["count"] ?? .null }) {
             await MnemeDatabase.read(
-                APIRequest(method: "GET", target: "/api/v1/memories?namespace=news&limit=5"), on: $0)
+                ClientRequest(method: "GET", target: "/api/v1/memories?namespace=news&limit=5"), on: $0)
         }
     }
 

@@ -3,7 +3,7 @@ import JSON
 /// This command registers an agent, or refreshes its registration.
 public struct AgentCommand: CommandDefinition {
     static let number: UInt8 = 24
-    static let featureLevel = FeatureLevel.tables
+    static let featureLevel = FeatureLevel.baseline
 
     public var agentID: String
     public var agentType: String

@@ -1,7 +1,7 @@
 /// This command moves memories out of sight, by exact id.
 public struct ArchiveCommand: CommandDefinition {
     static let number: UInt8 = 25
-    static let featureLevel = FeatureLevel.tables
+    static let featureLevel = FeatureLevel.baseline
 
     public var ids: [String]
     public var reason: String

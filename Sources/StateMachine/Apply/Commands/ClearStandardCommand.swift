@@ -1,7 +1,7 @@
 /// This command takes the standard of a namespace away; the memory stays.
 public struct ClearStandardCommand: CommandDefinition {
     static let number: UInt8 = 23
-    static let featureLevel = FeatureLevel.tables
+    static let featureLevel = FeatureLevel.baseline
 
     public var namespace: String
     public init(namespace: String) { self.namespace = namespace }

@@ -1,7 +1,7 @@
 /// This command removes memories whose expiry is before `at`, and standards whose memory is gone.
 public struct CollectCommand: CommandDefinition {
     static let number: UInt8 = 28
-    static let featureLevel = FeatureLevel.tables
+    static let featureLevel = FeatureLevel.baseline
 
     public var at: String
     /// Whether they go to the archive.

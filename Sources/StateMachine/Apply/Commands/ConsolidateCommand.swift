@@ -3,7 +3,7 @@ import JSON
 /// This command replaces several memories by one.
 public struct ConsolidateCommand: CommandDefinition {
     static let number: UInt8 = 30
-    static let featureLevel = FeatureLevel.tables
+    static let featureLevel = FeatureLevel.baseline
 
     /// Exact ids, each once.
     public var ids: [String]

@@ -2,7 +2,7 @@
 /// one that cannot be carried out is not marked as approved.
 public struct DecideCommand: CommandDefinition {
     static let number: UInt8 = 17
-    static let featureLevel = FeatureLevel.tables
+    static let featureLevel = FeatureLevel.baseline
 
     public var pendingID: String
     public var isApproval: Bool

@@ -1,7 +1,7 @@
 /// This command registers an entity, or adds aliases to one.
 public struct EntityCommand: CommandDefinition {
     static let number: UInt8 = 21
-    static let featureLevel = FeatureLevel.tables
+    static let featureLevel = FeatureLevel.baseline
 
     /// Fresh id, used only when the entity is new.
     public var id: String

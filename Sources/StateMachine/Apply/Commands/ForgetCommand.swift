@@ -1,7 +1,7 @@
 /// This command removes every memory that matches all given conditions.
 public struct ForgetCommand: CommandDefinition {
     static let number: UInt8 = 29
-    static let featureLevel = FeatureLevel.tables
+    static let featureLevel = FeatureLevel.baseline
 
     public var namespace: String?
     public var tier: Tier?

@@ -4,7 +4,7 @@ import JSON
 /// so that racing requests see one order.
 public struct GovernedCommand: CommandDefinition {
     static let number: UInt8 = 16
-    static let featureLevel = FeatureLevel.tables
+    static let featureLevel = FeatureLevel.baseline
 
     public enum Action: Hashable, Sendable {
         case store(StoreCommand)

@@ -2,7 +2,7 @@
 /// and counts. An archive, alias or standard that exists is never overwritten.
 public struct ImportCommand: CommandDefinition {
     static let number: UInt8 = 31
-    static let featureLevel = FeatureLevel.tables
+    static let featureLevel = FeatureLevel.baseline
 
     public var memories: [ImportedMemory]
     public var links: [ImportedLink]

@@ -1,7 +1,7 @@
 /// This command says until when a link was valid.
 public struct InvalidateCommand: CommandDefinition {
     static let number: UInt8 = 20
-    static let featureLevel = FeatureLevel.tables
+    static let featureLevel = FeatureLevel.baseline
 
     public var key: LinkKey
     public var validUntil: String

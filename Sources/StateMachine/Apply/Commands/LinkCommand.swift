@@ -1,7 +1,7 @@
 /// This command links two memories from `at` on; one that exists stays as it is.
 public struct LinkCommand: CommandDefinition {
     static let number: UInt8 = 18
-    static let featureLevel = FeatureLevel.tables
+    static let featureLevel = FeatureLevel.baseline
 
     public var key: LinkKey
     public var at: String

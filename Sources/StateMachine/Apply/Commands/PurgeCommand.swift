@@ -1,7 +1,7 @@
 /// This command deletes archived memories for good.
 public struct PurgeCommand: CommandDefinition {
     static let number: UInt8 = 27
-    static let featureLevel = FeatureLevel.tables
+    static let featureLevel = FeatureLevel.baseline
 
     /// Only what was archived before this; nil: everything.
     public var archivedBefore: String?

@@ -1,7 +1,7 @@
 /// This command brings one archived memory back, permanent.
 public struct RestoreCommand: CommandDefinition {
     static let number: UInt8 = 26
-    static let featureLevel = FeatureLevel.tables
+    static let featureLevel = FeatureLevel.baseline
 
     public var id: String
     public var at: String

@@ -1,7 +1,7 @@
 /// This command gives rows that have no vector of this model, or one of another text, the one they need.
 public struct SetVectorsCommand: CommandDefinition {
     static let number: UInt8 = 35
-    static let featureLevel = FeatureLevel.tables
+    static let featureLevel = FeatureLevel.baseline
 
     public struct Item: Hashable, Sendable {
         /// This is the id of the memory.

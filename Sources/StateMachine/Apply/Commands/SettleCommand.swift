@@ -1,7 +1,7 @@
 /// This command tells how deliveries ended: they leave the outbox and are counted.
 public struct SettleCommand: CommandDefinition {
     static let number: UInt8 = 34
-    static let featureLevel = FeatureLevel.tables
+    static let featureLevel = FeatureLevel.baseline
 
     public struct Result: CommandBody {
         /// Number of the delivery.

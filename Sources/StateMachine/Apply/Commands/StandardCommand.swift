@@ -3,7 +3,7 @@ import JSON
 /// This command binds a namespace to the memory that is its standard.
 public struct StandardCommand: CommandDefinition {
     static let number: UInt8 = 22
-    static let featureLevel = FeatureLevel.tables
+    static let featureLevel = FeatureLevel.baseline
 
     public var namespace: String
     /// The memory; nil: the namespace's first tagged one, or a new placeholder.

@@ -1,7 +1,7 @@
 /// This command adds a webhook subscription.
 public struct SubscribeCommand: CommandDefinition {
     static let number: UInt8 = 32
-    static let featureLevel = FeatureLevel.tables
+    static let featureLevel = FeatureLevel.baseline
 
     public var id: String
     public var url: String

@@ -1,7 +1,7 @@
 /// This command removes every link from one memory to another, whatever its relation.
 public struct UnlinkCommand: CommandDefinition {
     static let number: UInt8 = 19
-    static let featureLevel = FeatureLevel.tables
+    static let featureLevel = FeatureLevel.baseline
 
     public var sourceID: String
     public var targetID: String

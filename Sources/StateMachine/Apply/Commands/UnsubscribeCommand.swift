@@ -1,7 +1,7 @@
 /// This command removes one subscription: by id, or the newest of an owner for a namespace.
 public struct UnsubscribeCommand: CommandDefinition {
     static let number: UInt8 = 33
-    static let featureLevel = FeatureLevel.tables
+    static let featureLevel = FeatureLevel.baseline
 
     public var id: String?
     public var owner: String

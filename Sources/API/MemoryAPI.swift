@@ -1,0 +1,96 @@
+import Forms
+/// The door of the HTTP surface: it finds the route, makes the `Caller`, and turns every failure into an answer.
+import HTTP
+import Operations
+
+public struct MemoryAPI: Sendable {
+    private let operations: MemoryOperations
+    private let rights: Access
+    private let router = Router(Route.all)
+    private let counters = RequestCounters(labels: Route.all.map(\.label))
+
+    /// - Parameter rights: what everybody who reaches this door may do.
+    public init(_ operations: MemoryOperations, rights: Access = .all) {
+        self.operations = operations
+        self.rights = rights
+    }
+
+    public func respond(to request: APIRequest) async -> APIResponse {
+        var response = await answer(request)
+        response.add("vary", "origin, access-control-request-method, access-control-request-headers")
+        if request.method == "HEAD", response.stream == nil {
+            response.add("content-length", String(response.body.count))
+            response.body = []
+        }
+        return response
+    }
+
+    private func answer(_ request: APIRequest) async -> APIResponse {
+        // Any OPTIONS is answered before routing, as the outermost layer of v0.6.3 does.
+        if request.method == "OPTIONS" { return APIResponse(status: 200) }
+        switch router.match(method: request.method, path: request.path) {
+        case .unknownPath:
+            counters.countUnrouted()
+            return APIResponse(status: 404)
+        case .methodNotAllowed(let allow):
+            counters.countUnrouted()
+            return APIResponse(status: 405, headers: APIHeaders([("allow", allow)]))
+        case .invalidParameter(let pattern):
+            counters.countUnrouted()
+            return APIFailure.invalidURL("path parameter of \(pattern) is not valid UTF-8").response
+        case .route(let route, let index, let parameter):
+            let start = ContinuousClock.now
+            let response: APIResponse
+            do {
+                response = try await route.handler(
+                    RouteCall(request, parameter: parameter, try caller(of: request, route), operations, counters))
+            } catch {
+                response = APIResponse(error)
+            }
+            counters.count(route: index, status: response.status, duration: ContinuousClock.now - start)
+            return response
+        }
+    }
+
+    private func caller(of request: APIRequest, _ route: Route) throws -> Caller {
+        // As in v0.6.3, a name that is not printable ASCII counts as absent.
+        let name = request.headers["x-agent-id"].flatMap { name in
+            name.utf8.allSatisfy { ASCII.isVisible($0) || $0 == 0x20 || $0 == 0x09 } ? name : nil
+        }
+        var caller = Caller(rights: rights, name: name, client: request.client)
+        try caller.require(route.access)
+        switch route.terms {
+        case .consistency: caller.consistency = try ConsistencyHeader.read(request)
+        case .idempotency: caller.idempotency = try IdempotencyHeader.read(request)
+        case .ignored: break
+        }
+        return caller
+    }
+}
+
+extension ClientPresence: WaitingClient {}
+
+/// What a handler gets: one request, its caller, and the operations.
+final class RouteCall: Sendable {
+    let request: APIRequest
+    /// The decoded parameter of the path; empty when the route has none.
+    let parameter: String
+    let query: QueryParameters
+    let caller: Caller
+    let operations: MemoryOperations
+    let counters: RequestCounters
+
+    init(
+        _ request: APIRequest, parameter: String, _ caller: Caller, _ operations: MemoryOperations,
+        _ counters: RequestCounters
+    ) {
+        self.request = request
+        self.parameter = parameter
+        self.caller = caller
+        self.operations = operations
+        self.counters = counters
+        query = QueryParameters(request.rawQuery)
+    }
+
+    func body() throws(APIFailure) -> BodyFields { try BodyFields(JSONBody.json(request)) }
+}

@@ -1,0 +1,45 @@
+/// One row of the table of routes. Each subject has its rows beside their handlers.
+import HTTP
+import Operations
+
+struct Route: Sendable {
+    /// It decodes, calls one operation and encodes, and throws `APIFailure` or `OperationError`.
+    typealias Handler = @Sendable (RouteCall) async throws -> APIResponse
+
+    /// The headers that set a caller's terms on this route. Elsewhere they are ignored, whatever they hold.
+    enum Terms { case consistency, idempotency, ignored }
+
+    var method: String
+    /// A segment in braces is the parameter.
+    var pattern: String
+    var access: Access
+    var terms: Terms
+    var handler: Handler
+
+    /// - Parameter terms: by default reads have a consistency, and writes and decisions an idempotency key.
+    init(_ method: String, _ pattern: String, _ access: Access, _ handler: @escaping Handler, terms: Terms? = nil) {
+        self.method = method
+        self.pattern = pattern
+        self.access = access
+        self.handler = handler
+        self.terms =
+            terms
+            ?? (access == .read ? .consistency : access.isDisjoint(with: [.write, .approve]) ? .ignored : .idempotency)
+    }
+
+    var label: String { "\(method) \(pattern)" }
+
+    /// The 55 routes of v0.6.3.
+    static let compatible = Array(
+        [
+            InfoRoutes.all, MemoryRoutes.all, SearchRoutes.all, LifecycleRoutes.all, GraphRoutes.all,
+            NamespaceRoutes.all,
+            ApprovalRoutes.all, MessageRoutes.all, TransferRoutes.all, SyncRoutes.all,
+        ].joined())
+
+    static let all = Array(
+        [
+            compatible, MessageRoutes.ofSDKs, TransferRoutes.ofDatabases, NodeRoutes.all, MembershipRoutes.all,
+            RegisterRoutes.all,
+        ].joined())
+}

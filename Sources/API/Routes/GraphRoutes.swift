@@ -1,0 +1,165 @@
+import Forms
+/// Links, the knowledge graph, entities and contradictions.
+import HTTP
+import JSON
+import Operations
+
+enum GraphRoutes {
+    static let all = [
+        Route("POST", "/api/v1/links", .write, link),
+        Route("DELETE", "/api/v1/links", .write, unlink),
+        Route("GET", "/api/v1/links/{id}", .read, links),
+        Route("GET", "/api/v1/kg/timeline", .read, timeline),
+        Route("POST", "/api/v1/kg/invalidate", .write, invalidate),
+        Route("POST", "/api/v1/kg/query", .read, walk),
+        Route("POST", "/api/v1/entities", .write, registerEntity),
+        Route("GET", "/api/v1/entities/by_alias", .read, entity),
+        Route("GET", "/api/v1/contradictions", .read, contradictions),
+    ]
+    private static let relationDefault = "related_to"
+
+    private static func link(_ call: RouteCall) async throws -> APIResponse {
+        let key = try call.body().linkKey(relationDefault: relationDefault)
+        return try await call.operations.link(key, call.caller).answer(201, ["linked": true])
+    }
+
+    private static func unlink(_ call: RouteCall) async throws -> APIResponse {
+        let key = try call.body().linkKey(relationDefault: relationDefault)
+        let result = try await call.operations.unlink(key, call.caller)
+        return result.answer(200, ["deleted": .bool(result.value > 0)])
+    }
+
+    private static func links(_ call: RouteCall) async throws -> APIResponse {
+        let found = try await call.operations.links(of: call.parameter, call.caller)
+        return try await call.answer(
+            [:], lists: ["links": ListMember(.loaded(found.value)) { $0.link($1) }], at: found.stamp)
+    }
+
+    private static func timeline(_ call: RouteCall) async throws -> APIResponse {
+        let (query, source) = (call.query, try call.query.requiredText("source_id"))
+        let events = try await call.operations.timeline(
+            of: source, since: query.time("since"), until: query.time("until", isEnd: true),
+            limit: query.unsigned("limit"), call.caller)
+        return try await call.answer(
+            ["count": .count(events.value.count), "source_id": .string(source)],
+            lists: ["events": ListMember(events.value) { $0.eventJSON }], at: events.stamp)
+    }
+
+    private static func invalidate(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.body()
+        let key = try fields.linkKey()
+        let result = try await call.operations.invalidate(
+            key, until: fields.time("valid_until", isEnd: true), call.caller)
+        let body = json(key).adding("found", .bool(result.value != nil))
+        guard let (end, previous) = result.value else { return result.answer(404, body) }
+        return result.answer(
+            200, body.adding("previous_valid_until", .nullable(previous)).adding("valid_until", .string(end)))
+    }
+
+    private static func walk(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.body()
+        var query = try GraphQuery(
+            sourceID: fields.requiredText("source_id"), depthMax: fields.optionalUnsigned("max_depth") ?? 1)
+        query.limit = try fields.optionalUnsigned("limit") ?? MemoryOperations.graphLimitDefault
+        query.allowedAgents = try fields.optionalTexts("allowed_agents")
+        query.validAt = try fields.time("valid_at")
+        let steps = try await call.operations.walk(query, call.caller)
+        return try await call.answer(
+            [
+                "count": .count(steps.value.count), "max_depth": .count(query.depthMax),
+                "source_id": .string(query.sourceID),
+            ],
+            lists: [
+                "memories": ListMember(steps.value) { $0.stepJSON },
+                "paths": ListMember(steps.value) { .string($0.pathText) },
+            ], at: steps.stamp)
+    }
+
+    private static func registerEntity(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.body()
+        let (name, namespace) = try (fields.requiredText("canonical_name"), fields.requiredText("namespace"))
+        let result = try await call.operations.registerEntity(
+            name: name, namespace: namespace, aliases: fields.texts("aliases"),
+            metadata: fields.value("metadata")?.objectValue ?? JSONObject(),
+            call.caller.claiming(fields.optionalText("agent_id")))
+        let (id, isNew, aliases) = result.value
+        return result.answer(
+            isNew ? 201 : 200,
+            [
+                "aliases": .strings(aliases), "canonical_name": .string(name), "created": .bool(isNew),
+                "entity_id": .string(id), "namespace": .string(namespace),
+            ])
+    }
+
+    private static func entity(_ call: RouteCall) async throws -> APIResponse {
+        let found = try await call.operations.entity(
+            alias: call.query.requiredText("alias"), namespace: call.query.text("namespace"), call.caller)
+        let entity = found.value
+        return found.answer(
+            200,
+            [
+                "aliases": .strings(entity?.aliases ?? []), "canonical_name": .nullable(entity?.name),
+                "entity_id": .nullable(entity?.id),
+                "found": .bool(entity != nil), "namespace": .nullable(entity?.namespace),
+            ])
+    }
+
+    private static func contradictions(_ call: RouteCall) async throws -> APIResponse {
+        let found = try await call.operations.contradictions(
+            topic: call.query.text("topic"), namespace: call.query.text("namespace"),
+            limit: call.query.unsigned("limit"), call.caller)
+        let pairs = ListMember(.loaded(found.value.pairs)) {
+            $0.value(json($1.key).adding("synthesized", .bool($1.isSynthesized)))
+        }
+        return try await call.answer(
+            [:], lists: ["links": pairs, "memories": ListMember(found.value.memories.rows)], at: found.stamp)
+    }
+
+    private static func json(_ key: LinkKey) -> JSONValue {
+        ["relation": .string(key.relation), "source_id": .string(key.sourceID), "target_id": .string(key.targetID)]
+    }
+}
+
+extension BodyFields {
+    /// - Parameter relationDefault: nil requires the relation.
+    func linkKey(relationDefault: String? = nil) throws -> LinkKey {
+        try LinkKey(
+            sourceID: requiredText("source_id"), targetID: requiredText("target_id"),
+            relation: relationDefault.map { try text("relation", default: $0) } ?? requiredText("relation"))
+    }
+}
+
+extension JSONWriter {
+    mutating func link(_ link: Link) {
+        beginObject()
+        key("created_at")
+        string(link.createdAt)
+        key("relation")
+        string(link.relation)
+        key("source_id")
+        string(link.sourceID)
+        key("target_id")
+        string(link.targetID)
+        endObject()
+    }
+}
+
+extension GraphStep {
+    var pathText: String { path.joined(separator: "->") }
+
+    private var object: JSONObject {
+        JSONObject([
+            ("observed_by", .nullable(observedBy)), ("relation", .string(relation)),
+            ("target_id", .string(targetID)), ("target_namespace", .string(targetNamespace)),
+            ("title", .string(title)), ("valid_from", .nullable(validFrom)),
+            ("valid_until", .nullable(validUntil)),
+        ])
+    }
+    var eventJSON: JSONValue { .object(object) }
+    var stepJSON: JSONValue {
+        var step = object
+        step["depth"] = .integer(Int64(depth))
+        step["path"] = .string(pathText)
+        return .object(step)
+    }
+}

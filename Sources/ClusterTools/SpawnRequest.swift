@@ -1,0 +1,64 @@
+/// The one wrapper around posix_spawn that starts all child processes.
+///
+/// A child gets its own process group and default signal handling. It inherits none of our open files: an inherited
+/// socket would keep a connection alive after we closed it.
+import Foundation
+
+struct SpawnRequest {
+    /// A path, or a name to be looked up in PATH.
+    var executable: String
+    /// The arguments, without the program's own name.
+    var arguments: [String]
+    /// These variables are added to the environment of this process.
+    var environment: [String: String] = [:]
+
+    /// - Parameter prepare: adds what is to happen to the child's descriptors.
+    /// - Returns: the child's process id, which is its group's id too.
+    func start(
+        prepare: (inout posix_spawn_file_actions_t) -> Void
+    ) throws(ToolError) -> pid_t {
+        var actions = posix_spawn_file_actions_t()
+        posix_spawn_file_actions_init(&actions)
+        defer { posix_spawn_file_actions_destroy(&actions) }
+        prepare(&actions)
+        for descriptor in SpawnRequest.inheritable() { posix_spawn_file_actions_addclose(&actions, descriptor) }
+
+        var attributes = posix_spawnattr_t()
+        posix_spawnattr_init(&attributes)
+        defer { posix_spawnattr_destroy(&attributes) }
+        var noSignals = sigset_t()
+        sigemptyset(&noSignals)
+        var allSignals = sigset_t()
+        sigfillset(&allSignals)
+        posix_spawnattr_setsigmask(&attributes, &noSignals)
+        posix_spawnattr_setsigdefault(&attributes, &allSignals)
+        posix_spawnattr_setpgroup(&attributes, 0)
+        let flags = POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF
+        posix_spawnattr_setflags(&attributes, Int16(truncatingIfNeeded: Int(flags)))
+
+        var words: [UnsafeMutablePointer<CChar>?] = ([executable] + arguments).map { strdup($0) }
+        words.append(nil)
+        defer { for word in words { free(word) } }
+        var variables = environmentWords()
+        defer { for variable in variables { free(variable) } }
+        variables.append(nil)
+        var processID: pid_t = 0
+        let code = posix_spawnp(&processID, executable, &actions, &attributes, words, variables)
+        guard code == 0 else { throw ToolError("start \(executable)", errno: code) }
+        return processID
+    }
+
+    /// What a child would get of our open files, and some more for those that other threads open meanwhile. A socket
+    /// that a child has too stays open when we close it, and its peer waits for ever.
+    private static func inheritable() -> ClosedRange<Int32> {
+        let spare: Int32 = 64
+        // Where there is no such directory, the usual limit of open files does.
+        let names = (try? FileManager.default.contentsOfDirectory(atPath: "/dev/fd")) ?? ["960"]
+        return 3...(names.compactMap { Int32($0) }.max() ?? 3) + spare
+    }
+
+    private func environmentWords() -> [UnsafeMutablePointer<CChar>?] {
+        let all = ProcessInfo.processInfo.environment.merging(environment) { _, own in own }
+        return all.sorted { $0.key < $1.key }.map { strdup("\($0.key)=\($0.value)") }
+    }
+}

@@ -1,0 +1,64 @@
+/// Requests to one server over a connection that is opened when it is needed and then kept.
+///
+/// A server may close an idle connection just when it is used again, which says nothing about the server. Then the request
+/// goes out once more, so only requests that may be heard twice belong here. No other failure is tried again.
+import NIOCore
+
+public actor KeptConnection {
+    private let endpoint: Endpoint
+    private let security: HTTPConnection.Security?
+    private let limits: HTTPConnection.Limits
+    private let loop: any EventLoop
+    private var open: HTTPConnection?
+
+    public init(
+        to endpoint: Endpoint, security: HTTPConnection.Security?, responseBytesMax: Int, on loop: any EventLoop
+    ) {
+        self.endpoint = endpoint
+        self.security = security
+        self.loop = loop
+        limits = HTTPConnection.Limits(responseBytesMax: responseBytesMax)
+    }
+
+    /// - Parameter timeoutMilliseconds: covers connecting and both tries.
+    public func exchange(_ request: ByteBuffer, timeoutMilliseconds: Int64) async throws(ExchangeError) -> HTTPResponse
+    {
+        let (deadline, isReused) = (NIODeadline.now() + .milliseconds(timeoutMilliseconds), open?.isActive ?? false)
+        do { return try await attempt(request, until: deadline) } catch {
+            guard isReused, !Task.isCancelled, case .closed = error else { throw error }
+            return try await attempt(request, until: deadline)
+        }
+    }
+
+    public func close() {
+        open?.close()
+        open = nil
+    }
+
+    private func attempt(_ request: ByteBuffer, until deadline: NIODeadline) async throws(ExchangeError) -> HTTPResponse
+    {
+        func remaining() -> TimeAmount { max(.milliseconds(1), deadline - .now()) }
+        do {
+            let connection = try await connection(within: remaining())
+            // Whoever stops asking does not wait for a server that hangs.
+            return try await withTaskCancellationHandler {
+                try await connection.exchange(request, timeout: remaining()).get()
+            } onCancel: {
+                connection.close()
+            }
+        } catch {
+            close()
+            throw error as? ExchangeError ?? .malformed("\(error)")
+        }
+    }
+
+    private func connection(within time: TimeAmount) async throws -> HTTPConnection {
+        if let open, open.isActive { return open }
+        var limits = limits
+        limits.connectTimeoutMilliseconds = min(limits.connectTimeoutMilliseconds, time.nanoseconds / 1_000_000)
+        let connected = try await HTTPConnection.connect(to: endpoint, on: loop, limits: limits, security: security)
+            .get()
+        open = connected
+        return connected
+    }
+}

@@ -1,0 +1,55 @@
+import Service
+/// A cluster that is one peer among stores of v0.6.3: its writes are answered when enough of them have them.
+///
+/// Owns: the waiting. Everything else is the cluster's own. Must never: come between a write and the log.
+import StateMachine
+
+struct FederatedService<Base: MemoryService>: MemoryService {
+    let base: Base
+    let gate: QuorumGate
+    private let begun = ContinuousClock.now
+    /// A cluster that begins reaches the level of the stream as soon as it has a leader.
+    private static var beginning: Duration { .seconds(5) }
+
+    func submit(
+        _ envelope: CommandEnvelope, timeoutMilliseconds: Int
+    ) async throws(ServiceError) -> Committed {
+        var committed = try await base.submit(envelope, timeoutMilliseconds: timeoutMilliseconds)
+        if envelope.command.waitsForPeers, committed.outcome.isToldToPeers, canTellPeers {
+            committed.quorum = await gate.wait(forIndex: committed.index)
+        }
+        return committed
+    }
+
+    /// Below that level there is no stream to tell them from: peers wait until every member runs this build, and no write
+    /// waits for them.
+    private var canTellPeers: Bool {
+        featureLevel() >= FeatureLevel.changes || ContinuousClock.now - begun < Self.beginning
+    }
+
+    func featureLevel() -> UInt16 { base.featureLevel() }
+    func recentDigests() -> [RecentDigests.Entry] { base.recentDigests() }
+    func enqueueTouch(ids: [String]) { base.enqueueTouch(ids: ids) }
+    func readBarrier(
+        _ consistency: Consistency, timeoutMilliseconds: Int
+    ) async throws(ServiceError) -> ReadStamp {
+        try await base.readBarrier(consistency, timeoutMilliseconds: timeoutMilliseconds)
+    }
+    func read<Result: Sendable>(
+        _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
+    ) async throws(ServiceError) -> Result {
+        try await base.read(body)
+    }
+    func read<Result: Sendable>(
+        _ turn: ReadTurn, in pinned: PinnedRead?, _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
+    ) async throws(ServiceError) -> Result {
+        try await base.read(turn, in: pinned, body)
+    }
+    func readIfIdle<Result: Sendable>(
+        _ body: @Sendable (StoreReader) throws(StoreError) -> Result
+    ) throws(ServiceError) -> Result? {
+        try base.readIfIdle(body)
+    }
+    func status() async -> NodeStatus { await base.status() }
+    func metricsText() async -> String { await base.metricsText() }
+}

@@ -1,0 +1,28 @@
+/// The files with which this node shows itself to `https` peers and recognises them.
+///
+/// Owns: the messages of v0.6.3 for files that do not do. Must never: turn verification off.
+import TLS
+
+public struct PeerCertificates: Sendable {
+    /// PEM files; a certificate counts only with its key, as in v0.6.3.
+    public var certificateFile: String?
+    public var keyFile: String?
+    /// Authorities besides those that the system trusts.
+    public var authorityFile: String?
+
+    public init(certificateFile: String? = nil, keyFile: String? = nil, authorityFile: String? = nil) {
+        self.certificateFile = certificateFile
+        self.keyFile = keyFile
+        self.authorityFile = authorityFile
+    }
+
+    /// Before a node starts: files that do not do are to end that, and not a node that has begun to serve.
+    public func check() throws { _ = try context() }
+
+    public func context() throws(TLSError) -> TLSContext {
+        let isWhole = certificateFile != nil && keyFile != nil
+        return try TLSContext.client(
+            authorityFile: authorityFile, certificateFile: isWhole ? certificateFile : nil,
+            keyFile: isWhole ? keyFile : nil)
+    }
+}

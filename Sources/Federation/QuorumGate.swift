@@ -1,0 +1,67 @@
+import Service
+/// Holds back the answer to a write until enough other stores have it.
+///
+/// Owns: the count of v0.6.3, this store included, and its reasons. Must never: hold back a write longer than the deadline,
+/// or say that a write did not happen: it is committed here whatever the peers do.
+import StateMachine
+
+struct QuorumGate: Sendable {
+    let options: FederationOptions
+    let watch: StandingWatch
+
+    /// - Parameter index: of the entry that this node has just applied.
+    func wait(forIndex index: UInt64) async -> QuorumStanding {
+        let needed = options.quorumWrites
+        // v0.6.3 waits for the first peer all the same, and for the whole deadline when it hangs.
+        guard needed > 1 else { return QuorumStanding(got: 1, needed: needed) }
+        let addresses = options.peers.map(\.text)
+        let newest = watch.current.lastChange
+        // Everything the entry did; what came later only if it did nothing, as for a repeated request.
+        let end = min(newest, Change.number(index: index + 1) - 1)
+        let begin = min(newest, Change.number(index: index))
+        @Sendable func count(_ standing: PeerStanding) -> (acks: Int, decided: Int) {
+            let positions = addresses.compactMap { standing.peers[$0] }
+            let acks = positions.count { $0.acked >= end }
+            return (acks, acks + positions.count { $0.acked < end && $0.failed >= begin })
+        }
+        let found = await watch.wait(milliseconds: options.quorumTimeoutMilliseconds) { standing in
+            let (acks, decided) = count(standing)
+            return 1 + acks >= needed || decided == addresses.count
+        }
+        let (acks, _) = count(found ?? watch.current)
+        guard 1 + acks < needed else { return QuorumStanding(got: 1 + acks, needed: needed) }
+        // The words of v0.6.3, which has them the wrong way round: peers that refuse at once are a time-out.
+        let reason = found == nil && acks == 0 ? "unreachable" : "timeout"
+        return QuorumStanding(got: 1 + acks, needed: needed, missReason: reason)
+    }
+}
+
+extension Command {
+    /// Whether v0.6.3 tells its peers before it answers.
+    var waitsForPeers: Bool {
+        switch self {
+        case .store, .storeBatch, .update, .delete, .governed, .decide, .link, .setStandard, .clearStandard,
+            .registerAgent, .archive, .restore, .consolidate, .subscribe:
+            true
+        case .touch, .setRegister, .unlink, .invalidate, .registerEntity, .purge, .collect, .forget, .importRows,
+            .unsubscribe, .settle, .setVectors, .push, .notePeers, .askTime, .tellTime, .mergeRows,
+            .migrateRows:
+            false
+        }
+    }
+}
+
+extension Outcome {
+    /// Whether something happened that peers can be told.
+    var isToldToPeers: Bool {
+        switch self {
+        case .stored, .storedBatch, .updated, .deleted, .queued, .decided, .promoted, .linked, .standardSet, .counted:
+            true
+        case .archived(let ids, _): !ids.isEmpty
+        case .touched, .registerSet, .notFound, .versionConflict, .registerConflict, .titleTaken, .idTaken,
+            .idempotencyMismatch, .none, .denied, .refused, .voted, .invalidated, .entity, .imported, .pushed,
+            .merged:
+            false
+        }
+    }
+}

@@ -1,0 +1,124 @@
+/// The wire shape of a memory.
+///
+/// Owns: the order (bytewise by key) and which fields are left out. Must never: build a JSON tree, as this is on the
+/// path of every read.
+import JSON
+import Operations
+
+extension JSONWriter {
+    /// - Parameter score: written beside the memory's own fields; nil leaves it out.
+    public mutating func memory(_ memory: Memory, score: Double? = nil, explain: JSONValue? = nil) {
+        self.memory(memory, score: score, explain: explain) { _ in }
+    }
+
+    /// - Parameter more: writes the members whose keys sort between `last_accessed_at` and `metadata`.
+    public mutating func memory(
+        _ memory: Memory, score: Double? = nil, explain: JSONValue? = nil, more: (inout JSONWriter) -> Void
+    ) {
+        beginObject()
+        key("access_count")
+        integer(memory.accessCount)
+        key("confidence")
+        double(memory.confidence)
+        key("content")
+        string(memory.content)
+        key("created_at")
+        string(memory.createdAt)
+        if let expiresAt = memory.expiresAt {
+            key("expires_at")
+            string(expiresAt)
+        }
+        if let explain {
+            key("explain")
+            value(explain)
+        }
+        key("id")
+        string(memory.id)
+        if let lastAccessedAt = memory.lastAccessedAt {
+            key("last_accessed_at")
+            string(lastAccessedAt)
+        }
+        more(&self)
+        key("metadata")
+        // Stored canonical, so it is copied.
+        raw(memory.metadata)
+        key("namespace")
+        string(memory.namespace)
+        key("priority")
+        integer(memory.priority)
+        if let score {
+            key("score")
+            double(score)
+        }
+        key("source")
+        string(memory.source)
+        key("tags")
+        beginArray()
+        for tag in memory.tags { string(tag) }
+        endArray()
+        key("tier")
+        string(memory.tier.name)
+        key("title")
+        string(memory.title)
+        key("updated_at")
+        string(memory.updatedAt)
+        endObject()
+    }
+}
+
+extension Memory {
+    public var json: [UInt8] {
+        var writer = JSONWriter(capacity: content.utf8.count + metadata.utf8.count + 512)
+        writer.memory(self)
+        return writer.bytes
+    }
+}
+
+extension Memory {
+    /// With a source that v0.6.3 knows and the line ends that it takes: it skips a row for others.
+    public var forPeers: Memory {
+        var memory = self
+        memory.title = WrittenText.withPlainLineEnds(title)
+        memory.content = WrittenText.withPlainLineEnds(content)
+        guard !Validation.sources.contains(source) else { return memory }
+        var metadata = metadataObject
+        metadata["original_source"] = .string(source)
+        memory.metadata = metadata.text
+        memory.source = "import"
+        return memory
+    }
+}
+
+extension JSONWriter {
+    public mutating func pendingAction(_ action: PendingAction) {
+        beginObject()
+        key("action_type")
+        string(action.action)
+        key("approvals")
+        raw(action.approvals)
+        if let decidedAt = action.decidedAt {
+            key("decided_at")
+            string(decidedAt)
+        }
+        if let decidedBy = action.decidedBy {
+            key("decided_by")
+            string(decidedBy)
+        }
+        key("id")
+        string(action.id)
+        key("memory_id")
+        string(action.memoryID)
+        key("namespace")
+        string(action.namespace)
+        key("payload")
+        // Stored canonical, so it is copied.
+        raw(action.payload)
+        key("requested_at")
+        string(action.requestedAt)
+        key("requested_by")
+        string(action.requestedBy)
+        key("status")
+        string(action.status)
+        endObject()
+    }
+}

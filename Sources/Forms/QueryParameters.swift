@@ -1,0 +1,93 @@
+/// The query string of a request, read field by field.
+///
+/// Owns: decoding and the failures the contract gives them (plain text, 400, naming the key). Unknown keys are ignored;
+/// a known key that occurs twice is refused. Must never: treat an empty text as absent.
+import Operations
+
+public struct QueryParameters: Sendable {
+    private var pairs: [(key: String, value: String)] = []
+
+    public init(_ raw: String?) {
+        guard let raw, !raw.isEmpty else { return }
+        for piece in raw.utf8.split(separator: UInt8(ascii: "&")) {
+            let key: String
+            let value: String
+            if let equals = piece.firstIndex(of: UInt8(ascii: "=")) {
+                key = PercentEncoding.formDecoded(piece[..<equals])
+                value = PercentEncoding.formDecoded(piece[piece.index(after: equals)...])
+            } else {
+                key = PercentEncoding.formDecoded(piece)
+                value = ""
+            }
+            pairs.append((key, value))
+        }
+    }
+
+    public func text(_ key: String) throws(APIFailure) -> String? {
+        var found: String?
+        for pair in pairs where pair.key == key {
+            if found != nil { throw .query("\(key): duplicate field `\(key)`") }
+            found = NameFields.names.contains(key) ? WrittenText.trimmed(pair.value) : pair.value
+        }
+        return found
+    }
+
+    public func requiredText(_ key: String) throws(APIFailure) -> String {
+        guard let value = try text(key) else { throw .query("missing field `\(key)`") }
+        return value
+    }
+
+    /// A time in the form in which it is stored; nil for a blank, which says nothing.
+    /// - Parameter isEnd: a day alone counts whole.
+    public func time(_ key: String, isEnd: Bool = false) throws(APIFailure) -> String? {
+        guard let text = try text(key) else { return nil }
+        return try QueryParameters.time(text, key, isEnd: isEnd, hasFormBlanks: true)
+    }
+
+    public static func time(
+        _ text: String, _ field: String, isEnd: Bool = false, hasFormBlanks: Bool = false
+    ) throws(APIFailure) -> String? {
+        if Validation.isBlank(text) { return nil }
+        guard let time = WrittenTime(text, hasFormBlanks: hasFormBlanks) else {
+            throw .bad("invalid \(field): \(Validation.timestamp(text, field) ?? "no time")")
+        }
+        return isEnd ? time.endText : time.text
+    }
+
+    public func unsigned(_ key: String) throws(APIFailure) -> Int? {
+        guard let value = try text(key) else { return nil }
+        guard let number = UInt64(value) else { throw .query("\(key): \(QueryParameters.reason(value))") }
+        // Every use clamps far below this.
+        return Int(clamping: number)
+    }
+
+    /// A signed 32-bit number.
+    public func integer(_ key: String) throws(APIFailure) -> Int? {
+        guard let value = try text(key) else { return nil }
+        guard let number = Int32(value) else { throw .query("\(key): \(QueryParameters.reason(value))") }
+        return Int(number)
+    }
+
+    /// Exactly `true` or `false`.
+    public func bool(_ key: String) throws(APIFailure) -> Bool? {
+        switch try text(key) {
+        case nil: return nil
+        case "true": return true
+        case "false": return false
+        case .some: throw .query("\(key): provided string was not `true` or `false`")
+        }
+    }
+
+    public func tier(_ key: String) throws(APIFailure) -> Tier? {
+        guard let value = try text(key) else { return nil }
+        guard let tier = Tier(name: value) else {
+            throw .query("\(key): unknown variant `\(value)`, expected one of `short`, `mid`, `long`")
+        }
+        return tier
+    }
+
+    private static func reason(_ value: String) -> String {
+        value.isEmpty
+            ? "cannot parse integer from empty string" : "invalid number `\(value)`, or out of range"
+    }
+}

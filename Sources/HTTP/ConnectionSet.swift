@@ -1,0 +1,129 @@
+/// What the connections of one listener share: their number, their memory, one timer, and their end.
+///
+/// It is the handler of the listening channel, and is used on that channel's event loop only.
+import Logging
+import NIOCore
+
+final class ConnectionSet: ChannelDuplexHandler {
+    typealias InboundIn = any Channel
+    typealias OutboundIn = Never
+
+    /// One timer looks at all deadlines, because a timer for each request costs more than parsing the request.
+    private static let sweepInterval = TimeAmount.milliseconds(500)
+
+    let options: HTTPServerOptions
+    let handler: HTTPServer.Handler
+    let executor: EventLoopTaskExecutor
+    let logger: Logger
+    var dates = HTTPDateCache()
+    private(set) var isStopping = false
+    private(set) var heldBytes = 0
+
+    private let loop: any EventLoop
+    private var members: [ObjectIdentifier: ServerConnection] = [:]
+    private var holdings: [ObjectIdentifier: Int] = [:]
+    private var listener: ChannelHandlerContext?
+    private var isAcceptWithheld = false
+    private var timer: Scheduled<Void>?
+    private var waiters: [EventLoopPromise<Void>] = []
+
+    init(options: HTTPServerOptions, loop: any EventLoop, logger: Logger, handler: @escaping HTTPServer.Handler) {
+        self.options = options
+        self.loop = loop
+        self.logger = logger
+        self.handler = handler
+        executor = EventLoopTaskExecutor(loop)
+    }
+
+    var count: Int { members.count }
+
+    // MARK: The listener
+
+    func channelActive(context: ChannelHandlerContext) {
+        listener = context
+        context.fireChannelActive()
+        if isStopping { context.close(promise: nil) }
+    }
+
+    func channelInactive(context: ChannelHandlerContext) {
+        listener = nil
+        stop(isGraceful: true)
+        context.fireChannelInactive()
+    }
+
+    func read(context: ChannelHandlerContext) {
+        isAcceptWithheld = members.count >= options.connectionsMax
+        if !isAcceptWithheld { context.read() }
+    }
+
+    // MARK: The connections
+
+    func add(_ connection: ServerConnection) {
+        members[ObjectIdentifier(connection)] = connection
+        if timer == nil { scheduleSweep() }
+    }
+
+    func remove(_ connection: ServerConnection) {
+        hold(0, for: connection)
+        members[ObjectIdentifier(connection)] = nil
+        if isAcceptWithheld, let listener { read(context: listener) }
+        tellIfEnded()
+    }
+
+    private func scheduleSweep() {
+        timer = loop.assumeIsolated().scheduleTask(in: Self.sweepInterval) {
+            let now = NIODeadline.now()
+            for connection in self.members.values where connection.deadline < now { connection.close() }
+            self.timer = nil
+            if !self.members.isEmpty { self.scheduleSweep() }
+        }
+    }
+
+    // MARK: Memory
+
+    /// Notes how many bytes a connection holds from now on. Where that is more than there is room for, the connections
+    /// that have stalled longest are closed.
+    /// - Returns: false when all connections together still hold too much.
+    @discardableResult func hold(_ bytes: Int, for connection: ServerConnection) -> Bool {
+        let key = ObjectIdentifier(connection)
+        if !holdings.isEmpty { heldBytes -= holdings.removeValue(forKey: key) ?? 0 }
+        guard bytes > ServerConnection.smallBytesMax else { return true }
+        if heldBytes + bytes > options.heldBytesMax { closeStalled(untilRoomFor: bytes) }
+        holdings[key] = bytes
+        heldBytes += bytes
+        return heldBytes <= options.heldBytesMax || holdings.count == 1
+    }
+
+    private func closeStalled(untilRoomFor bytes: Int) {
+        let limit = NIODeadline.now() - .milliseconds(options.stallMilliseconds)
+        let stalled = holdings.keys.compactMap { members[$0] }.filter { $0.waitsForClient && $0.lastProgress < limit }
+        for connection in stalled.sorted(by: { $0.lastProgress < $1.lastProgress })
+        where heldBytes + bytes > options.heldBytesMax {
+            connection.close()
+        }
+    }
+
+    // MARK: The end
+
+    /// - Parameter isGraceful: requests that have begun are answered first.
+    func stop(isGraceful: Bool) {
+        isStopping = true
+        listener?.close(promise: nil)
+        for connection in members.values where !isGraceful || connection.isIdle { connection.close() }
+        tellIfEnded()
+    }
+
+    /// Succeeds when the listener and all connections are closed.
+    func ended() -> EventLoopFuture<Void> {
+        let promise = loop.makePromise(of: Void.self)
+        waiters.append(promise)
+        tellIfEnded()
+        return promise.futureResult
+    }
+
+    private func tellIfEnded() {
+        guard isStopping, listener == nil, members.isEmpty else { return }
+        timer?.cancel()
+        while let waiter = waiters.popLast() { waiter.succeed() }
+    }
+}

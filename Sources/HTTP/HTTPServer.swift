@@ -1,0 +1,118 @@
+/// The HTTP/1.1 listener: it collects a request, hands it to a closure and writes the answer.
+///
+/// NIOHTTP1 parses; limits, deadlines, pipelining and the graceful stop are here. The listener and all its connections
+/// live on one event loop, so they share their state without locks. Nothing here knows routes, JSON or memories.
+import Foundation
+import Logging
+import NIOCore
+import NIOHTTP1
+import NIOPosix
+import TLS
+
+public final class HTTPServer: Sendable {
+    public typealias Handler = @Sendable (APIRequest) async -> APIResponse
+
+    private let host: String
+    private let port: Int
+    private let options: HTTPServerOptions
+    private let tls: TLSContext?
+    private let loop: any EventLoop
+    private let logger: Logger
+    private let onBound: @Sendable (Int) -> Void
+    private let connections: NIOLoopBoundBox<ConnectionSet>
+
+    /// - Parameters:
+    ///   - port: 0 takes a free one; `onBound` tells which.
+    ///   - tls: nil for plain HTTP.
+    ///   - onBound: called once, when connections are accepted, with the port.
+    ///   - handler: answers a request. It runs on the event loop between its waits, so it must not block.
+    public init(
+        host: String, port: Int, options: HTTPServerOptions = HTTPServerOptions(), tls: TLSContext? = nil,
+        eventLoopGroup: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
+        logger: Logger = Logger(label: "mneme.http"), onBound: @escaping @Sendable (Int) -> Void = { _ in },
+        handler: @escaping Handler
+    ) {
+        self.host = host
+        self.port = port
+        self.options = options
+        self.tls = tls
+        self.logger = logger
+        self.onBound = onBound
+        loop = eventLoopGroup.next()
+        connections = .makeBoxSendingValue(
+            ConnectionSet(options: options, loop: loop, logger: logger, handler: handler), eventLoop: loop)
+    }
+
+    /// A name is listened on at its first address alone. For `localhost` that is often `::1`, where nobody is found who
+    /// says 127.0.0.1; whoever says `localhost` tries both.
+    static func listened(_ host: String) -> String { host.lowercased() == "localhost" ? "127.0.0.1" : host }
+
+    /// Listens until `stop` has ended all connections. Cancelling the task closes them at once.
+    /// - Throws: `HTTPServerError.cannotBind`, naming the address, when the socket cannot be had.
+    public func run() async throws {
+        let listener = try await bind()
+        onBound(listener.localAddress?.port ?? port)
+        try await untilEnded { _ in }
+    }
+
+    /// Accepts no more connections, lets running requests finish, and returns when all connections are closed.
+    /// Cancelling the task closes them at once.
+    public func stop() async throws { try await untilEnded { $0.stop(isGraceful: true) } }
+
+    /// How many connections are open, and how many bytes of large bodies and answers they hold.
+    func load() async throws -> (connections: Int, heldBytes: Int) {
+        try await loop.submit { (self.connections.value.count, self.connections.value.heldBytes) }.get()
+    }
+
+    private func untilEnded(_ first: @escaping @Sendable (ConnectionSet) -> Void) async throws {
+        try await withTaskCancellationHandler {
+            try await loop.flatSubmit {
+                first(self.connections.value)
+                return self.connections.value.ended()
+            }.get()
+        } onCancel: {
+            loop.execute { self.connections.value.stop(isGraceful: false) }
+        }
+    }
+
+    private func bind() async throws -> any Channel {
+        let bootstrap = ServerBootstrap(group: loop)
+            .serverChannelOption(.backlog, value: Int32(clamping: options.backlog))
+            .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+            .serverChannelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture {
+                    // Without the pause, a process that is out of descriptors would spin on its listener.
+                    try channel.pipeline.syncOperations.addHandlers(
+                        AcceptBackoffHandler(shouldForwardIOErrorCaught: false), self.connections.value)
+                }
+            }
+            .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
+            .childChannelOption(.allowRemoteHalfClosure, value: true)
+            .childChannelOption(.maxMessagesPerRead, value: 1)
+            .childChannelInitializer { channel in channel.eventLoop.makeCompletedFuture { try self.prepare(channel) } }
+        do {
+            return try await bootstrap.bind(host: Self.listened(host), port: port).get()
+        } catch let error as IOError {
+            throw HTTPServerError.cannotBind(host: host, port: port, reason: String(cString: strerror(error.errnoCode)))
+        } catch {
+            throw HTTPServerError.cannotBind(host: host, port: port, reason: "\(error)")
+        }
+    }
+
+    private func prepare(_ channel: any Channel) throws {
+        let pipeline = channel.pipeline.syncOperations
+        if let tls {
+            try pipeline.addHandlers(
+                TLSHandler(server: tls), TLSFailures(client: channel.remoteAddress, logger: logger))
+        }
+        // The defaults of these limits have changed between versions of NIO.
+        var limits = NIOHTTPDecoderLimitConfiguration()
+        limits.maxHeaderFieldSize = options.headerBytesMax
+        limits.maxHeaderListSize = options.headerBytesMax
+        limits.maxHeaderFieldCount = options.headerFieldsMax
+        // The decoder keeps whatever follows a request for another protocol, unless its buffer has a limit.
+        let decoder = ByteToMessageHandler(
+            HTTPRequestDecoder(limitConfiguration: limits), maximumBufferSize: 4 * options.headerBytesMax)
+        try pipeline.addHandlers(decoder, ServerConnection(connections.value))
+    }
+}

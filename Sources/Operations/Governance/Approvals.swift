@@ -1,0 +1,89 @@
+/// Agents, and actions that wait for approval. Who may approve is decided in apply, where no race can change it.
+
+public enum Approval: Sendable {
+    case executed(memoryID: String?, decidedBy: String)
+    /// The vote is counted, and more are needed.
+    case voted(votes: Int, quorum: Int)
+}
+
+extension MemoryOperations {
+    private static let pendingDefault = 100
+
+    /// Returns the id of the agent's row.
+    public func registerAgent(
+        id: String, type: String, capabilities: [String], _ caller: Caller
+    ) async throws(OperationError) -> Stamped<String> {
+        try check(Validation.agentID(id) ?? Validation.agentType(type) ?? Validation.tags(capabilities))
+        // Tags are measured without the blanks around them, and here those are kept.
+        if capabilities.reduce(0, { $0 + $1.utf8.count }) > Validation.metadataBytesMax / 2 {
+            throw .invalid("capabilities exceed max size of \(Validation.metadataBytesMax / 2) bytes together")
+        }
+        let now = now()
+        let command = AgentCommand(
+            agentID: id, agentType: type, capabilities: capabilities, id: freshID(), at: now.text)
+        let committed = try await submit(.registerAgent(command), caller, at: now)
+        guard case .stored(let id, _, _) = committed.outcome else { throw refusal(committed) }
+        return committed.with(id)
+    }
+
+    public func agents(_ caller: Caller) async throws(OperationError) -> Stamped<[AgentRegistration]> {
+        try await query("agents", caller) { (reader, now) throws(StoreError) in try reader.agents(now: now.text) }
+    }
+
+    /// - Parameter before: only what was requested before the action of this number.
+    public func pending(
+        status: String?, limit: Int?, before: Int64?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Page<PendingAction>> {
+        let limit = min(limit ?? Self.pendingDefault, PageLimits.rowsMax)
+        return try await pagedQuery("pending", caller) { (reader, _) throws(StoreError) in
+            try reader.page(reader.selectPending(status: status, limit: limit, before: before), limit: limit)
+        }
+    }
+
+    public func approve(id: String, _ caller: Caller) async throws(OperationError) -> Stamped<Approval> {
+        let committed = try await decide(id: id, isApproval: true, caller)
+        switch committed.outcome {
+        case .decided(let memoryID, let decider):
+            if let memoryID { await vectorize(id: memoryID, nil, caller) }
+            return committed.with(.executed(memoryID: memoryID, decidedBy: decider))
+        case .voted(let votes, let quorum): return committed.with(.voted(votes: votes, quorum: quorum))
+        case .refused(let refusal, let detail):
+            throw OperationError(Self.approvalRefused(refusal, detail), at: committed.stamp)
+        default: throw refusal(committed)
+        }
+    }
+
+    /// Returns who decided.
+    public func reject(id: String, _ caller: Caller) async throws(OperationError) -> Stamped<String> {
+        let committed = try await decide(id: id, isApproval: false, caller)
+        switch committed.outcome {
+        case .decided(_, let decider): return committed.with(decider)
+        case .refused:
+            throw OperationError(.notFound("pending action not found or already decided"), at: committed.stamp)
+        default: throw refusal(committed)
+        }
+    }
+
+    private func decide(id: String, isApproval: Bool, _ caller: Caller) async throws(OperationError) -> Committed {
+        try check(Validation.id(id))
+        let now = now()
+        let command = DecideCommand(
+            pendingID: id, isApproval: isApproval, caller: try agentID(of: caller), freshID: freshID(), at: now.text)
+        return try await submit(.decide(command), caller, needs: .approve, at: now)
+    }
+
+    /// v0.6.3 calls all of these a rejected approval, an unknown id too.
+    private static func approvalRefused(_ refusal: Refusal, _ detail: String) -> OperationError.Reason {
+        switch refusal {
+        case .pendingMissing: .denied("approve rejected: pending action not found: \(Validation.shortened(detail))")
+        case .alreadyDecided: .denied("approve rejected: already decided: status=\(detail)")
+        case .wrongApprover: .denied("approve rejected: only '\(detail)' may approve")
+        case .voterUnknown: .denied("approve rejected: voter '\(detail)' is not a registered agent")
+        case .notExecuted:
+            .failed("approved but execution failed: \(detail); nothing changed and the action is still pending")
+        case .memoryMissing, .notAnEntity, .ownParent, .metadataTooLarge, .stillThere, .notAnAncestor,
+            .tooManySubscriptions, .tooManyTags, .tooManyAliases:
+            .denied("approve rejected: \(refusal)")
+        }
+    }
+}

@@ -1,0 +1,81 @@
+/// Namespaces, the tree of them, and their standards: the memories that hold their rules and policies.
+import JSON
+
+extension MemoryOperations {
+    private static let taxonomyLimitDefault = 1_000
+    private static let taxonomyLimitMax = 10_000
+
+    public func namespaces(_ caller: Caller) async throws(OperationError) -> Stamped<[StoreStats.NamespaceCount]> {
+        try await query("namespaces", caller) { (reader, now) throws(StoreError) in
+            try reader.namespaceCounts(now: now.text)
+        }
+    }
+
+    public func taxonomy(
+        prefix: String?, depth: Int?, limit: Int?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Taxonomy> {
+        var trimmed = WrittenText.trimmed(prefix ?? "")
+        while trimmed.utf8.last == UInt8(ascii: "/") { trimmed.removeLast() }
+        let root = trimmed.nonEmpty
+        try check(root.flatMap(Validation.namespace), of: "namespace_prefix")
+        let depth = min(depth ?? .max, Validation.namespaceSegmentsMax)
+        let limit = min(max(1, limit ?? Self.taxonomyLimitDefault), Self.taxonomyLimitMax)
+        return try await query("taxonomy", caller) { (reader, now) throws(StoreError) in
+            try reader.taxonomy(prefix: root, depth: depth, limit: limit, now: now.text)
+        }
+    }
+
+    public func standard(
+        of namespace: String, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<NamespaceStandard?> {
+        try check(Validation.namespace(namespace))
+        return try await query("standard", caller, isBrief: true) { (reader, _) throws(StoreError) in
+            try reader.standard(of: namespace)
+        }
+    }
+
+    /// The namespaces that this one inherits from, and the standards that they have.
+    public func inheritedStandards(
+        of namespace: String, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<(chain: [String], standards: [NamespaceStandard])> {
+        try check(Validation.namespace(namespace))
+        return try await query("standards", caller) { (reader, _) throws(StoreError) in
+            let chain = try reader.standardChain(of: namespace)
+            return (chain, try reader.standards(along: chain))
+        }
+    }
+
+    /// - Parameters:
+    ///   - memoryID: nil makes a placeholder.
+    ///   - governance: the policy, as it will stand in the memory's metadata.
+    /// - Returns: the id of the standard's memory.
+    public func setStandard(
+        of namespace: String, memoryID: String?, parent: String?, governance: JSONValue?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<String> {
+        try check(Validation.namespace(namespace))
+        try check(memoryID.flatMap(Validation.id))
+        try check(parent.flatMap(Validation.namespace))
+        let (policy, now) = (try governance.map(Self.policy), now())
+        let command = StandardCommand(
+            namespace: namespace, memoryID: memoryID, placeholderID: freshID(), parent: parent,
+            policy: policy?.json.text, at: now.text)
+        let committed = try await submit(.setStandard(command), caller, at: now)
+        guard case .standardSet(let id, _) = committed.outcome else { throw refusal(committed) }
+        return committed.with(id)
+    }
+
+    /// Returns whether there was one.
+    public func clearStandard(of namespace: String, _ caller: Caller) async throws(OperationError) -> Stamped<Bool> {
+        try check(Validation.namespace(namespace))
+        let cleared = try await count(.clearStandard(ClearStandardCommand(namespace: namespace)), caller, at: now())
+        return cleared.with(cleared.value > 0)
+    }
+
+    private static func policy(_ value: JSONValue) throws(OperationError) -> GovernancePolicy {
+        let policy: GovernancePolicy
+        do { policy = try GovernancePolicy(value) } catch { throw .invalid("invalid governance: \(error.reason)") }
+        try check(policy.invalidity, of: "governance")
+        if case .agent(let id) = policy.approver { try check(Validation.agentID(id), of: "governance") }
+        return policy
+    }
+}

@@ -1,0 +1,105 @@
+/// Links, walks over them, and entities. These take whole ids; no prefix is resolved.
+import JSON
+
+extension MemoryOperations {
+    public static let graphLimitDefault = 200
+
+    public func link(_ key: LinkKey, _ caller: Caller) async throws(OperationError) -> Stamped<Void> {
+        try check(Validation.link(key))
+        let now = now()
+        let committed = try await submit(.link(LinkCommand(key: key, at: now.text)), caller, at: now)
+        guard case .linked = committed.outcome else { throw refusal(committed) }
+        return committed.with(())
+    }
+
+    /// Removes the links of every relation from the source to the target, as v0.6.3 does, and returns their number.
+    public func unlink(_ key: LinkKey, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
+        try check(Validation.link(key))
+        return try await count(
+            .unlink(UnlinkCommand(sourceID: key.sourceID, targetID: key.targetID)), caller, at: now())
+    }
+
+    /// Ends the validity of a link, now unless `until` says otherwise.
+    /// - Returns: nil when there is no such link.
+    public func invalidate(
+        _ key: LinkKey, until: String?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<(end: String, previous: String?)?> {
+        try check(Validation.link(key) ?? until.flatMap { Validation.timestamp($0, "valid_until") })
+        let now = now()
+        let end = until ?? now.text
+        let committed = try await submit(.invalidate(InvalidateCommand(key: key, validUntil: end)), caller, at: now)
+        switch committed.outcome {
+        case .invalidated(let previous): return committed.with((end, previous))
+        case .notFound: return committed.with(nil)
+        default: throw refusal(committed)
+        }
+    }
+
+    public func links(of id: String, _ caller: Caller) async throws(OperationError) -> Stamped<[Link]> {
+        try check(Validation.id(id))
+        return try await query("links", caller) { (reader, _) throws(StoreError) in try reader.links(of: id) }
+    }
+
+    public func timeline(
+        of sourceID: String, since: String?, until: String?, limit: Int?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<[GraphStep]> {
+        try check(Validation.id(sourceID), of: "source_id")
+        let limit = min(max(1, limit ?? Self.graphLimitDefault), PageLimits.rowsMax)
+        return try await query("timeline", caller) { (reader, _) throws(StoreError) in
+            try reader.timeline(of: sourceID, since: since, until: until, limit: limit)
+        }
+    }
+
+    public func walk(_ asked: GraphQuery, _ caller: Caller) async throws(OperationError) -> Stamped<[GraphStep]> {
+        try check(Validation.id(asked.sourceID), of: "source_id")
+        var walk = asked
+        walk.limit = min(max(1, asked.limit), PageLimits.rowsMax)
+        // Blank entries say nothing; a list without others allows nobody.
+        walk.allowedAgents = asked.allowedAgents?.compactMap { WrittenText.trimmed($0).nonEmpty }
+        for agent in walk.allowedAgents ?? [] { try check(Validation.agentID(agent), of: "allowed_agents entry") }
+        guard (1...StoreReader.graphDepthMax).contains(walk.depthMax) else {
+            throw OperationError(
+                .unprocessable("max_depth must be between 1 and \(StoreReader.graphDepthMax) (got \(walk.depthMax))"))
+        }
+        return try await query("kg_query", caller) { [walk] (reader, _) throws(StoreError) in
+            walk.allowedAgents?.isEmpty == true ? [] : try reader.walk(walk)
+        }
+    }
+
+    // MARK: Entities
+
+    /// Makes an entity, or adds aliases to the one of that name.
+    public func registerEntity(
+        name: String, namespace: String, aliases given: [String], metadata: JSONObject, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<(id: String, isNew: Bool, aliases: [String])> {
+        try check(Validation.title(name), of: "canonical_name")
+        try check(Validation.namespace(namespace), of: "namespace")
+        let aliases = given.compactMap { WrittenText.trimmed($0).nonEmpty }
+        try check(Validation.aliases(aliases))
+        var metadata = metadata
+        metadata["kind"] = "entity"
+        // Unlike a memory, an entity gets no anonymous author.
+        if let agent = WrittenText.trimmed(caller.claim ?? caller.name ?? "").nonEmpty {
+            try check(Validation.agentID(agent), of: "agent_id")
+            if metadata["agent_id"] == nil { metadata["agent_id"] = .string(agent) }
+        }
+        try check(Validation.metadata(.object(metadata)))
+        let now = now()
+        let command = EntityCommand(
+            id: freshID(), name: name, namespace: namespace, aliases: aliases, metadata: metadata.text, at: now.text)
+        let committed = try await submit(.registerEntity(command), caller, at: now)
+        guard case .entity(let id, let isNew, let all) = committed.outcome else { throw refusal(committed) }
+        return committed.with((id, isNew, all))
+    }
+
+    public func entity(
+        alias: String, namespace: String?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Entity?> {
+        guard let alias = WrittenText.trimmed(alias).nonEmpty else { throw .invalid("alias is required") }
+        let namespace = namespace?.nonBlank
+        try check(namespace.flatMap(Validation.namespace), of: "namespace")
+        return try await query("entity", caller, isBrief: true) { (reader, _) throws(StoreError) in
+            try reader.entity(alias: alias, namespace: namespace)
+        }
+    }
+}

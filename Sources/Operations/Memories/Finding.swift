@@ -1,0 +1,87 @@
+/// Listing, searching and recalling. The store ranks; here are the limits and the vector of the question.
+
+public struct DuplicateCheck: Sendable {
+    public var nearest: NearestResult.Found?
+    /// It has single precision, as v0.6.3 answers it.
+    public var threshold: Float
+    public var isDuplicate: Bool { nearest.map { Float($0.cosine) >= threshold } ?? false }
+}
+
+extension MemoryOperations {
+    private static let recallLimitMax = 50
+    private static let duplicateThresholdDefault = 0.85
+    private static let duplicateThresholdMin = 0.5
+
+    public func list(_ asked: ListQuery, _ caller: Caller) async throws(OperationError) -> Stamped<Page<Memory>> {
+        try check(asked.agentID.flatMap(Validation.agentID), of: "agent_id filter")
+        var query = asked
+        query.limit = min(query.limit, PageLimits.rowsMax)
+        return try await pagedQuery("list", caller) { [query] (reader, now) throws(StoreError) in
+            try reader.page(reader.select(query, now: now.text), limit: query.limit)
+        }
+    }
+
+    public func search(_ asked: SearchQuery, _ caller: Caller) async throws(OperationError) -> Stamped<Page<Memory>> {
+        if Validation.isBlank(asked.text) { throw .invalid("query is required") }
+        try check(asked.agentID.flatMap(Validation.agentID), of: "agent_id filter")
+        try check(asked.asAgent.flatMap(Validation.namespace), of: "as_agent")
+        var query = asked
+        query.limit = min(query.limit, PageLimits.rowsMax)
+        return try await pagedQuery("search", caller) { [query] (reader, now) throws(StoreError) in
+            try reader.page(reader.select(query, now: now.text), limit: query.limit)
+        }
+    }
+
+    /// - Parameter touches: being recalled counts as a use. That is proposed afterwards, and never delays the answer.
+    public func recall(
+        _ asked: RecallQuery, touches: Bool, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<RecallResult> {
+        try caller.require(.read)
+        if Validation.isBlank(asked.context) { throw .invalid("context is required") }
+        try check(asked.asAgent.flatMap(Validation.namespace), of: "as_agent")
+        if asked.budgetTokens == 0 { throw .invalid("budget_tokens must be >= 1") }
+        if asked.tags.count > Validation.tagsMax { throw .invalid("tags are limited to \(Validation.tagsMax)") }
+        if asked.reach == .subtree, asked.namespace == nil { throw .invalid("subtree needs a namespace") }
+        var query = asked
+        query.limit = min(query.limit, Self.recallLimitMax)
+        query.vector = query.ranking == .keyword ? nil : await embedding?.query(query.context)
+        if query.vector == nil, query.ranking == .vector {
+            let reason = embedding == nil ? "no embedder is loaded" : "too many questions wait for the embedder"
+            throw OperationError(.noEmbedder("ranking=vector needs an embedder: \(reason)"))
+        }
+        let found = try await queryByMeaning("recall", caller) { [query] (reader, late, now) throws(StoreError) in
+            var query = query
+            query.late = late
+            return try reader.recall(query, now: now.text)
+        }
+        if touches, !found.value.hits.isEmpty { service.enqueueTouch(ids: found.value.hits.map(\.memory.id)) }
+        return found
+    }
+
+    /// Finds the memory whose meaning is nearest to a text that is not stored yet.
+    public func checkDuplicate(
+        title: String, content: String, namespace: String?, threshold: Double?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<DuplicateCheck> {
+        try caller.require(.read)
+        let namespace = namespace?.nonBlank
+        try check(Validation.title(title), of: "title")
+        try check(Validation.content(content), of: "content")
+        try check(namespace.flatMap(Validation.namespace), of: "namespace")
+        guard let embedding else {
+            throw OperationError(.noEmbedder("memory_check_duplicate needs an embedder, and none is loaded"))
+        }
+        guard let vector = await embedding.query(EmbeddedText.of(title: title, content: content)) else {
+            throw OperationError(
+                .noEmbedder("memory_check_duplicate: embedder failed to encode input: too much is waiting for it"))
+        }
+        let found = try await queryByMeaning("check_duplicate", caller) { (reader, late, now) throws(StoreError) in
+            try reader.nearest(vector, late: late, namespace: namespace, now: now.text)
+        }
+        let threshold = max(threshold ?? Self.duplicateThresholdDefault, Self.duplicateThresholdMin)
+        return found.with(DuplicateCheck(nearest: found.value.found, threshold: Float(threshold)))
+    }
+
+    public func stats(_ caller: Caller) async throws(OperationError) -> Stamped<StoreStats> {
+        try await query("stats", caller) { (reader, now) throws(StoreError) in try reader.stats(now: now.text) }
+    }
+}

@@ -1,0 +1,111 @@
+/// What a caller says to store or change a memory: the fields, their defaults, and the order of their checks.
+import JSON
+import StateMachine
+
+/// How long memories live when the caller does not say.
+public struct TimeToLive: Hashable, Sendable {
+    /// Seconds; nil means no expiry.
+    public var shortSeconds: Int64?
+    public var midSeconds: Int64?
+    public var longSeconds: Int64?
+    public init(shortSeconds: Int64? = 21_600, midSeconds: Int64? = 604_800, longSeconds: Int64? = nil) {
+        self.shortSeconds = shortSeconds
+        self.midSeconds = midSeconds
+        self.longSeconds = longSeconds
+    }
+    func seconds(_ tier: Tier) -> Int64? {
+        switch tier {
+        case .short: shortSeconds
+        case .mid: midSeconds
+        case .long: longSeconds
+        }
+    }
+}
+
+public struct CreateInput: Sendable {
+    public var title = ""
+    public var content = ""
+    public var tier = Tier.mid
+    public var namespace = "global"
+    public var tags: [String] = []
+    public var priority = 5
+    public var confidence = 1.0
+    public var source = "api"
+    /// An RFC 3339 time, which goes before `ttlSeconds`; without either the tier decides.
+    public var expiresAt: String?
+    public var ttlSeconds: Int64?
+    public var metadata = JSONValue.object(JSONObject())
+    public var scope: String?
+
+    public init() {}
+
+    /// The first failing check, in the order of the contract; nil when all pass.
+    func invalidity(nowNanoseconds: Int64) -> String? {
+        if let reason = Validation.title(title) { return reason }
+        if let reason = Validation.content(content) { return reason }
+        if let reason = Validation.namespace(namespace) { return reason }
+        if let reason = Validation.source(source) { return reason }
+        if let reason = Validation.tags(tags) { return reason }
+        if let reason = Validation.priority(priority) { return reason }
+        if let reason = Validation.confidence(confidence) { return reason }
+        if let expiresAt, let reason = Validation.expiresAt(expiresAt, nowNanoseconds: nowNanoseconds) {
+            return reason
+        }
+        if let ttlSeconds, let reason = Validation.ttlSeconds(ttlSeconds) { return reason }
+        return Validation.metadata(metadata)
+    }
+
+    /// - Parameters:
+    ///   - agentID: written into the metadata over whatever the caller put there; nil leaves the metadata as sent.
+    ///   - scope: the same.
+    func command(
+        id: String, nowNanoseconds: Int64, timeToLive: TimeToLive, agentID: String?, scope: String?
+    ) -> StoreCommand {
+        var object = metadata.objectValue ?? JSONObject()
+        if let agentID { object["agent_id"] = .string(agentID) }
+        if let scope { object["scope"] = .string(scope) }
+        var expiry = expiresAt
+        if expiry == nil, let seconds = ttlSeconds ?? timeToLive.seconds(tier) {
+            let (nanoseconds, overflow) = nowNanoseconds.addingReportingOverflow(seconds * 1_000_000_000)
+            expiry = Timestamp.text(nanoseconds: overflow ? .max : nanoseconds)
+        }
+        return StoreCommand(
+            id: id, tier: tier, namespace: namespace, title: title, content: content, tags: tags, priority: priority,
+            confidence: confidence, source: source, at: Timestamp.text(nanoseconds: nowNanoseconds),
+            expiresAt: expiry, metadata: object.text)
+    }
+}
+
+/// A field that is nil stays as it is.
+public struct UpdateInput: Sendable {
+    public var title: String?
+    public var content: String?
+    public var tier: Tier?
+    public var namespace: String?
+    public var tags: [String]?
+    public var priority: Int?
+    public var confidence: Double?
+    public var expiresAt: String?
+    public var metadata: JSONValue?
+
+    public init() {}
+
+    var invalidity: String? {
+        if let title, let reason = Validation.title(title) { return reason }
+        if let content, let reason = Validation.content(content) { return reason }
+        if let namespace, let reason = Validation.namespace(namespace) { return reason }
+        if let tags, let reason = Validation.tags(tags) { return reason }
+        if let priority, let reason = Validation.priority(priority) { return reason }
+        if let confidence, let reason = Validation.confidence(confidence) { return reason }
+        if let expiresAt, let reason = Validation.expiresAt(expiresAt, nowNanoseconds: nil) { return reason }
+        if let metadata, let reason = Validation.metadata(metadata) { return reason }
+        return nil
+    }
+
+    func command(id: String, at: String, expectedVersion: UInt64?) -> UpdateCommand {
+        UpdateCommand(
+            id: id, title: title, content: content, tier: tier, namespace: namespace, tags: tags, priority: priority,
+            confidence: confidence, expiresAt: expiresAt, metadata: metadata?.objectValue?.text, at: at,
+            expectedVersion: expectedVersion)
+    }
+}

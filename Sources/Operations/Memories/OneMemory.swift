@@ -1,0 +1,128 @@
+/// Reading, changing, promoting and deleting the memory with an id, or with the only id that begins so.
+
+extension MemoryOperations {
+    /// A memory with this many links is no brief lookup.
+    private static let briefLinksMax = 64
+
+    /// The memory and its links, from one state of the store.
+    public func memory(
+        id: String, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<(memory: Memory, links: [Link])> {
+        try check(Validation.id(id))
+        @Sendable func look(_ reader: StoreReader, linksMax: Int) throws(StoreError) -> (MemoryLookup, links: [Link]) {
+            let found = try reader.lookup(id)
+            guard case .found(let memory) = found else { return (found, []) }
+            return (found, try reader.links(of: memory.id, limit: linksMax))
+        }
+        var found = try await query("lookup", caller, isBrief: true) { (reader, _) throws(StoreError) in
+            try look(reader, linksMax: Self.briefLinksMax)
+        }
+        if found.value.links.count == Self.briefLinksMax {
+            found = try await read("links", caller, after: found.stamp) { (reader) throws(StoreError) in
+                try look(reader, linksMax: StoreReader.linksMax)
+            }
+        }
+        return found.with((try Self.single(found.value.0, id, at: found.stamp), found.value.links))
+    }
+
+    /// - Parameter expectedVersion: any other version is a conflict; nil takes whichever there is.
+    public func update(
+        id: String, _ input: UpdateInput, expectedVersion: UInt64?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Memory> {
+        try check(Validation.id(id) ?? input.invalidity)
+        let (target, now) = (try await target(id, caller), now())
+        let command = input.command(id: target.id, at: now.text, expectedVersion: expectedVersion)
+        let texts = try await texts(after: command, caller)
+        let committed = try await submit(.update(command), caller, at: now, texts: texts)
+        try target.checkReached(committed, expectedVersion: expectedVersion)
+        guard case .updated(let memory) = committed.outcome else { throw refusal(committed) }
+        // The texts differ when this node had not heard of the memory as it was, or somebody else changed it meanwhile.
+        let text = EmbeddedText.of(title: memory.title, content: memory.content)
+        if command.title != nil || command.content != nil, texts != [text] {
+            await vectorize(id: memory.id, text, caller)
+        }
+        return committed.with(memory)
+    }
+
+    public func delete(
+        id: String, expectedVersion: UInt64?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Governed<Void>> {
+        try check(Validation.id(id))
+        try caller.require(.write)
+        let agentID: String
+        do { agentID = try self.agentID(of: caller) } catch {
+            // v0.6.3 finds the memory before it looks at the caller.
+            _ = try Self.single(try await lookup(id, caller), id)
+            throw error
+        }
+        let (target, now) = (try await target(id, caller), now())
+        let command = DeleteCommand(id: target.id, expectedVersion: expectedVersion)
+        let committed = try await submit(
+            try await governed(.delete(command), by: agentID, caller, at: now), caller, at: now)
+        try target.checkReached(committed, expectedVersion: expectedVersion)
+        guard case .deleted = committed.outcome else { return try waiting(committed, .delete) }
+        return committed.with(.done(()))
+    }
+
+    /// Makes the memory one of the long tier, and returns its whole id.
+    public func promote(id: String, _ caller: Caller) async throws(OperationError) -> Stamped<Governed<String>> {
+        try check(Validation.id(id))
+        let (target, now) = (try await target(id, caller), now())
+        let command = GovernedCommand(
+            action: .promote(PromoteCommand(id: target.id, at: now.text)), caller: try agentID(of: caller),
+            pendingID: freshID(), at: now.text)
+        let committed = try await submit(.governed(command), caller, at: now)
+        try target.checkReached(committed, expectedVersion: nil)
+        guard case .promoted(let id) = committed.outcome else { return try waiting(committed, .promote) }
+        return committed.with(.done(id))
+    }
+
+    /// The row that a write is meant for.
+    private struct WriteTarget {
+        var id: String
+        /// Why the id names no row now. It is the answer, unless the write turns out to be a retry.
+        var failure: OperationError?
+
+        func checkReached(_ committed: Committed, expectedVersion: UInt64?) throws(OperationError) {
+            switch committed.outcome {
+            case .notFound: throw failure ?? .notFound(at: committed.stamp)
+            case .versionConflict(let current):
+                throw OperationError(
+                    .versionConflict(current: current, expected: expectedVersion ?? 0), at: committed.stamp)
+            default: break
+            }
+        }
+    }
+
+    /// A whole id is taken as it is, because the command itself finds out whether the row exists. A prefix that names no
+    /// row may belong to the retry of a delete: with an idempotency key the command is sent, and finds its first outcome.
+    private func target(_ id: String, _ caller: Caller) async throws(OperationError) -> WriteTarget {
+        try caller.require(.write)
+        if FreshID.isWhole(id) { return WriteTarget(id: id) }
+        let found = try await lookup(id, caller)
+        do { return WriteTarget(id: try Self.single(found, id).id) } catch {
+            guard caller.idempotency != nil else { throw error }
+            return WriteTarget(id: id, failure: error)
+        }
+    }
+
+    /// A write never resolves its prefix on a stale state, whatever the caller accepts for reads.
+    private func lookup(_ id: String, _ caller: Caller) async throws(OperationError) -> MemoryLookup {
+        try await barrier(.linearizable, caller)
+        return try await read("lookup", caller.detached, isBrief: true) { (reader) throws(StoreError) in
+            try reader.lookup(id)
+        }.value
+    }
+
+    private static func single(
+        _ found: MemoryLookup, _ id: String, at stamp: StateStamp? = nil
+    ) throws(OperationError) -> Memory {
+        switch found {
+        case .found(let memory): return memory
+        case .notFound: throw .notFound(at: stamp)
+        case .ambiguous(let ids):
+            let text = "ambiguous ID prefix '\(id)': \(ids.count) matches\n\(ids.joined(separator: "\n"))"
+            throw OperationError(.invalid(text), at: stamp)
+        }
+    }
+}

@@ -1,0 +1,111 @@
+/// Storing one memory, or many with one command.
+
+public struct StoredMemory: Sendable {
+    public var id: String
+    public var version: UInt64
+    public var agentID: String
+    /// The ids of memories with similar titles. nil: they could not be looked up, which costs a hint and not the write.
+    public var similarIDs: [String]?
+    /// nil when the write waited for no peers.
+    public var quorum: QuorumStanding?
+}
+
+extension MemoryOperations {
+    private static let bulkItemsMax = 1_000
+    private static let similarTitlesMax = 5
+
+    /// Stores a memory, or merges it into the one of the same namespace and title.
+    public func store(
+        _ input: CreateInput, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Governed<StoredMemory>> {
+        let now = now()
+        try check(input.invalidity(nowNanoseconds: now.nanoseconds))
+        let agentID = try agentID(of: caller)
+        try check(input.scope.flatMap(Validation.scope))
+        let command = input.command(
+            id: freshID(), nowNanoseconds: now.nanoseconds, timeToLive: options.timeToLive, agentID: agentID,
+            scope: input.scope)
+        let committed = try await submit(
+            try await governed(.store(command), by: agentID, caller, at: now), caller, at: now,
+            texts: embedding == nil ? [] : [EmbeddedText.of(title: command.title, content: command.content)])
+        guard case .stored(let id, let version, let isNew) = committed.outcome else {
+            return try waiting(committed, .store)
+        }
+        // This node has applied the write and all before it, so it also finds what was just stored through another node.
+        let similar = await readIfPossible("similar titles", caller, isBrief: true) { (reader) throws(StoreError) in
+            try reader.similarTitles(title: input.title, namespace: input.namespace, limit: Self.similarTitlesMax + 1)
+        }
+        // A new row finds itself. A row that was merged into is named, as in v0.6.3.
+        let others = similar.map { Array($0.filter { !isNew || $0 != id }.prefix(Self.similarTitlesMax)) }
+        return committed.with(
+            .done(
+                StoredMemory(id: id, version: version, agentID: agentID, similarIDs: others, quorum: committed.quorum)))
+    }
+
+    /// Stores those that are valid, and names the others.
+    public func storeAll(
+        _ inputs: [CreateInput], _ caller: Caller
+    ) async throws(OperationError) -> Stamped<(created: Int, errors: [String])> {
+        if inputs.count > Self.bulkItemsMax { throw .invalid("bulk operations limited to \(Self.bulkItemsMax) items") }
+        let now = now()
+        var (created, errors, commands) = (0, [String](), [StoreCommand]())
+        for input in inputs {
+            if let reason = input.invalidity(nowNanoseconds: now.nanoseconds) {
+                errors.append("\(input.title): \(reason)")
+                continue
+            }
+            commands.append(
+                input.command(
+                    id: freshID(), nowNanoseconds: now.nanoseconds, timeToLive: options.timeToLive, agentID: nil,
+                    scope: nil))
+        }
+        guard !commands.isEmpty else { return Stamped(value: (0, errors)) }
+        let committed = try await submit(.storeBatch(commands), caller, at: now, mayMissQuorum: true)
+        guard case .storedBatch(let outcomes) = committed.outcome else { throw refusal(committed) }
+        for (position, outcome) in outcomes.enumerated() {
+            if case .stored(let id, _, _) = outcome {
+                created += 1
+                if let quorum = committed.quorum, let reason = quorum.missReason {
+                    errors.append("\(id): quorum not met (got \(quorum.got), need \(quorum.needed), reason \(reason))")
+                }
+                continue
+            }
+            // A retry answers with the outcomes of the first time, when other rows may have been past their expiry.
+            let title = outcomes.count == commands.count ? "\(commands[position].title): " : ""
+            errors.append(title + bulkReason(outcome))
+        }
+        return committed.with((created, errors))
+    }
+
+    private func bulkReason(_ outcome: Outcome) -> String {
+        if case .idTaken(let id) = outcome { return "id \(id) already belongs to another memory" }
+        if case .denied(let reason) = outcome { return "store denied by \(reason)" }
+        options.logger.error("unexpected outcome in a batch", metadata: ["outcome": "\(outcome)"])
+        return "internal server error"
+    }
+
+    /// The command that lets the policies judge an action. A new cluster has no policies until all its members were
+    /// heard, and takes the plain command. A node that has just joined looks alike, so it catches up first.
+    func governed(
+        _ action: GovernedCommand.Action, by agentID: String, _ caller: Caller, at now: Moment
+    ) async throws(OperationError) -> Command {
+        if !service.hasBaseline() { try await barrier(.linearizable, caller) }
+        switch action {
+        case .store(let command) where !service.hasBaseline(): return .store(command)
+        case .delete(let command) where !service.hasBaseline(): return .delete(command)
+        default: return .governed(GovernedCommand(action: action, caller: agentID, pendingID: freshID(), at: now.text))
+        }
+    }
+
+    /// The result of a governed write that was not carried out.
+    func waiting<Value>(_ committed: Committed, _ action: ActionKind) throws(OperationError) -> Stamped<Governed<Value>>
+    {
+        switch committed.outcome {
+        case .queued(let pendingID, let memoryID):
+            committed.with(.waitsForApproval(pendingID: pendingID, memoryID: memoryID))
+        case .denied(let reason):
+            throw OperationError(.denied("\(action.name) denied by governance: \(reason)"), at: committed.stamp)
+        default: throw refusal(committed)
+        }
+    }
+}

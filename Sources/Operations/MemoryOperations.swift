@@ -1,0 +1,139 @@
+/// Everything one can do with the store: a typed request and a `Caller` in, a typed result out.
+///
+/// The operations are in the extensions, by subject; this file is their way to the cluster. Every rule that two surfaces
+/// would share stands in this module, and `service` is internal so that no surface can pass by one.
+import Logging
+
+public final class MemoryOperations: Sendable {
+    typealias Read<Value> = @Sendable (StoreReader) throws(StoreError) -> Value
+
+    let service: any MemoryService
+    let cluster: (any ClusterService)?
+    let embedding: EmbeddingService?
+    let options: OperationOptions
+    public let peers: PeerFacts?
+
+    /// - Parameters:
+    ///   - cluster: nil when membership cannot be seen or changed through this node.
+    ///   - embedding: nil when recall goes by words alone.
+    ///   - peers: nil when there are no stores of v0.6.3 beside this one.
+    public init(
+        service: any MemoryService, cluster: (any ClusterService)? = nil, embedding: EmbeddingService? = nil,
+        options: OperationOptions = OperationOptions(), peers: PeerFacts? = nil
+    ) {
+        self.service = service
+        self.cluster = cluster
+        self.embedding = embedding
+        self.options = options
+        self.peers = peers
+    }
+
+    /// One reading of the cluster's clock.
+    struct Moment {
+        var nanoseconds: Int64
+        var text: String { Timestamp.text(nanoseconds: nanoseconds) }
+    }
+
+    func now() -> Moment { Moment(nanoseconds: options.clockNanoseconds()) }
+    func freshID() -> String { FreshID.uuid((options.random(), options.random())) }
+
+    // MARK: Reads
+
+    /// Waits until this node is as fresh as the caller asks, and reads.
+    /// - Parameters:
+    ///   - isBrief: the read takes microseconds, which is less than a change of thread.
+    ///   - body: gets the time by which memories count as expired.
+    func query<Value: Sendable>(
+        _ name: String, _ caller: Caller, needs access: Access = .read, isBrief: Bool = false,
+        _ body: @escaping @Sendable (StoreReader, Moment) throws(StoreError) -> Value
+    ) async throws(OperationError) -> Stamped<Value> {
+        try caller.require(access)
+        let (stamp, now) = (try await barrier(caller.consistency, caller), now())
+        return try await read(name, caller, after: stamp, isBrief: isBrief) { (reader) throws(StoreError) in
+            try body(reader, now)
+        }
+    }
+
+    @discardableResult
+    func barrier(_ consistency: Consistency, _ caller: Caller) async throws(OperationError) -> StateStamp {
+        do throws(ServiceError) {
+            let stamp = try await service.readBarrier(
+                consistency, timeoutMilliseconds: caller.milliseconds(atMost: options.readTimeoutMilliseconds))
+            return StateStamp(
+                appliedIndex: stamp.appliedIndex, isStale: consistency.isStale, ageMilliseconds: stamp.ageMilliseconds)
+        } catch {
+            throw failure(error, during: "read barrier")
+        }
+    }
+
+    /// Reads what this node has now, which may be newer than what a barrier has waited for.
+    func read<Value: Sendable>(
+        _ name: String, _ caller: Caller, after barrier: StateStamp? = nil, isBrief: Bool = false,
+        _ body: @escaping Read<Value>
+    ) async throws(OperationError) -> Stamped<Value> {
+        let stamping: Read<Stamped<Value>> = { (reader) throws(StoreError) in
+            var stamp = barrier ?? StateStamp(appliedIndex: 0)
+            stamp.appliedIndex = reader.appliedIndex
+            return Stamped(value: try body(reader), stamp: stamp)
+        }
+        do throws(ServiceError) {
+            if isBrief, let result = try service.readIfIdle(stamping) { return result }
+            let wait = Duration.milliseconds(caller.milliseconds(atMost: options.readTimeoutMilliseconds))
+            return try await service.read(
+                ReadTurn(client: caller.client, name: name, deadline: .now + wait), in: nil, stamping)
+        } catch {
+            throw failure(error, during: name)
+        }
+    }
+
+    /// For what an answer can do without. A failure of the store is logged all the same.
+    func readIfPossible<Value: Sendable>(
+        _ name: String, _ caller: Caller, isBrief: Bool = false, _ body: @escaping Read<Value>
+    ) async -> Value? {
+        do { return try await read(name, caller, isBrief: isBrief, body).value } catch { return nil }
+    }
+
+    // MARK: Writes
+
+    /// - Parameters:
+    ///   - texts: what is embedded of the memories that it writes, as far as it is known and worth waiting for.
+    ///   - mayMissQuorum: too few peers are no failure of the operation.
+    func submit(
+        _ command: Command, _ caller: Caller, needs access: Access = .write, at now: Moment, texts: [String] = [],
+        mayMissQuorum: Bool = false
+    ) async throws(OperationError) -> Committed {
+        try caller.require(access)
+        var envelope = CommandEnvelope(
+            timeNanoseconds: now.nanoseconds, idempotency: caller.idempotency, command: command,
+            caller: caller.name.flatMap { Validation.agentID($0) == nil ? $0 : nil })
+        // Where there is no table for them yet, the backlog brings the vectors later.
+        if let embedding, !texts.isEmpty, service.hasBaseline() { envelope.vectors = await embedding.attachment(texts) }
+        let committed: Committed
+        do throws(ServiceError) {
+            committed = try await service.submit(
+                envelope, timeoutMilliseconds: caller.milliseconds(atMost: options.writeTimeoutMilliseconds))
+        } catch {
+            throw failure(error, during: "write")
+        }
+        if !mayMissQuorum, let quorum = committed.quorum, let reason = quorum.missReason {
+            throw OperationError(.quorumNotMet(quorum, reason: reason), at: committed.stamp)
+        }
+        return committed
+    }
+
+    /// Submits a command that ends in a number of rows.
+    func count(
+        _ command: Command, _ caller: Caller, needs access: Access = .write, at now: Moment
+    ) async throws(OperationError) -> Stamped<Int> {
+        let committed = try await submit(command, caller, needs: access, at: now)
+        guard case .counted(let count) = committed.outcome else { throw refusal(committed) }
+        return committed.with(count)
+    }
+
+    func failure(_ error: ServiceError, during what: String) -> OperationError {
+        if case .storage(let reason) = error {
+            options.logger.error("store failed", metadata: ["during": "\(what)", "reason": "\(reason)"])
+        }
+        return OperationError(.service(error))
+    }
+}

@@ -1,0 +1,85 @@
+/// Why an operation did not do what it was asked. The words are those of v0.6.3; each surface adds its own codes.
+
+public struct OperationError: Error, Sendable {
+    public indirect enum Reason: Sendable {
+        /// A value breaks a rule.
+        case invalid(String)
+        /// Each value is well formed, but the request cannot be meant.
+        case unprocessable(String)
+        case tooLarge(String)
+        case notFound(String)
+        case denied(String)
+        /// Something else is in the way.
+        case conflict(String)
+        case versionConflict(current: Memory, expected: UInt64)
+        /// The operation needs the embedding model, which is absent or busy.
+        case noEmbedder(String)
+        /// The write is committed here, but too few peers have it.
+        case quorumNotMet(QuorumStanding, reason: String)
+        case failed(String)
+        case service(ServiceError)
+        case cluster(ClusterRefusal)
+    }
+
+    public var reason: Reason
+    /// The state in which it was decided, when the store was asked.
+    public var stamp: StateStamp?
+
+    init(_ reason: Reason, at stamp: StateStamp? = nil) {
+        self.reason = reason
+        self.stamp = stamp
+    }
+
+    static func invalid(_ text: String) -> OperationError { OperationError(.invalid(text)) }
+    static func notFound(at stamp: StateStamp? = nil) -> OperationError {
+        OperationError(.notFound("not found"), at: stamp)
+    }
+}
+
+/// Throws what a function of `Validation` has found.
+/// - Parameter field: is named before the problem.
+func check(_ problem: String?, of field: String? = nil) throws(OperationError) {
+    if let problem { throw .invalid(field.map { "invalid \($0): \(problem)" } ?? problem) }
+}
+
+extension MemoryOperations {
+    /// The error for an outcome that is not what the operation hoped for.
+    func refusal(_ committed: Committed) -> OperationError {
+        OperationError(reason(committed.outcome), at: committed.stamp)
+    }
+
+    private func reason(_ outcome: Outcome) -> OperationError.Reason {
+        switch outcome {
+        case .notFound: return .notFound("not found")
+        case .refused(let refusal, let detail): return Self.reason(refusal, detail: detail)
+        case .titleTaken(let title, let namespace, let ownerID):
+            return .conflict("title '\(title)' already exists in namespace '\(namespace)' (memory \(ownerID))")
+        case .idempotencyMismatch: return .unprocessable("Idempotency-Key was used before for a different request")
+        case .denied(let reason): return .denied("denied by governance: \(reason)")
+        case .stored, .storedBatch, .updated, .deleted, .touched, .registerSet, .versionConflict, .registerConflict,
+            .idTaken, .none, .queued, .voted, .decided, .promoted, .linked, .counted, .invalidated, .entity,
+            .standardSet, .archived, .imported, .pushed, .merged:
+            options.logger.error("a write ended with an unexpected outcome", metadata: ["outcome": "\(outcome)"])
+            return .failed("internal server error")
+        }
+    }
+
+    private static func reason(_ refusal: Refusal, detail: String) -> OperationError.Reason {
+        switch refusal {
+        case .memoryMissing: .notFound("memory not found: \(Validation.shortened(detail))")
+        case .pendingMissing: .notFound("pending action not found or already decided")
+        case .alreadyDecided: .conflict("already decided: status=\(detail)")
+        case .wrongApprover, .voterUnknown: .denied("approve rejected: \(refusal) (\(detail))")
+        case .notExecuted: .failed("approved but execution failed")
+        case .notAnEntity: .conflict("title is taken by a non-entity memory (\(detail))")
+        case .ownParent: .invalid("namespace cannot be its own parent")
+        case .metadataTooLarge:
+            .invalid("metadata exceeds max size of \(Validation.metadataBytesMax) bytes (it would be \(detail))")
+        case .stillThere: .conflict("memory \(detail) exists; delete or archive it before restoring the older one")
+        case .notAnAncestor: .invalid("the target is not an ancestor of namespace '\(detail)'")
+        case .tooManySubscriptions: .invalid("subscriptions are limited to \(detail)")
+        case .tooManyTags: .invalid("too many tags in all of the memories (max \(detail))")
+        case .tooManyAliases: .invalid("too many aliases of one entity (max \(detail))")
+        }
+    }
+}

@@ -1,0 +1,108 @@
+/// What stores of v0.6.3 tell this one and ask of it, and what people see of them.
+
+/// What this node knows about its peers apart from the log.
+public struct PeerFacts: Sendable {
+    public var quorumWrites: Int
+    var health: PeerHealth
+
+    public init(quorumWrites: Int, health: PeerHealth) {
+        self.quorumWrites = quorumWrites
+        self.health = health
+    }
+}
+
+public struct PeerView: Sendable {
+    public var peer: Peer
+    /// The number of changes that it has not been told.
+    public var owed: Int
+    /// The time since it last took something, while it is owed something.
+    public var lagSeconds: Int64?
+    /// Only the leader knows how it answers.
+    public var record: PeerHealth.Record?
+}
+
+extension MemoryOperations {
+    private static let sinceDefault = 500
+    /// So many texts of one push wait for the model; of more, the backlog makes the vectors.
+    private static let pushTextsMax = 8
+
+    /// Merges what a peer tells. The caller's idempotency key never counts: peers send the memory's id as their key, with
+    /// each change of it.
+    public func take(
+        _ push: PeerPush, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<(report: PushReport, receiver: String)> {
+        try caller.require([.write, .approve])
+        try check(Validation.agentID(push.sender), of: "sender_agent_id")
+        if let field = push.tooLongField {
+            throw .invalid("sync_push limited to \(PeerPush.itemsMax) \(field) per request")
+        }
+        let (claimed, now) = (caller.name?.nonEmpty, now())
+        try check(claimed.flatMap(Validation.agentID), of: "x-agent-id")
+        let (commands, skipped) = push.commands(receiver: claimed ?? "", at: now.text, freshID: freshID)
+        var (report, stamp) = (PushReport(), StateStamp?.none)
+        report.skipped = skipped
+        if push.isDryRun {
+            report.noop = commands.reduce(0) { $0 + $1.dryRunCount }
+            report.clock = try await read("clocks", caller) { (reader) throws(StoreError) in
+                try reader.clock(receiver: claimed ?? "", sender: push.sender)
+            }.value
+        }
+        for command in commands where !push.isDryRun {
+            let embedded = command.memories.count > Self.pushTextsMax ? [] : command.memories.map(\.memory)
+            let committed = try await submit(
+                .push(command), caller.withoutIdempotency, at: now,
+                texts: embedded.map { EmbeddedText.of(title: $0.title, content: $0.content) })
+            guard case .pushed(let part) = committed.outcome else { throw refusal(committed) }
+            (report, stamp) = (report + part, committed.stamp)
+        }
+        return Stamped(value: (report, claimed ?? FreshID.anonymous(options.random())), stamp: stamp)
+    }
+
+    /// The memories that were changed after a time, oldest first.
+    /// - Parameter afterID: reads on among rows of one time. With nil, a page ends only between two times.
+    public func changedMemories(
+        since: String?, afterID: String?, limit: Int?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<(memories: [Memory], limit: Int)> {
+        let limit = min(limit ?? Self.sinceDefault, StoreReader.limitMax)
+        return try await query("memories since", caller) { (reader, _) throws(StoreError) in
+            guard let afterID else { return (try reader.memories(updatedAfter: since, limit: limit), limit) }
+            return (try reader.memories(updatedSince: since, afterID: afterID, limit: limit), limit)
+        }
+    }
+
+    /// It is empty without peers, and when the store does not answer.
+    public func peerViews(_ caller: Caller) async -> [PeerView] {
+        guard let peers else { return [] }
+        let (records, now) = (peers.health.all, now())
+        return await readIfPossible("peers", caller) { (reader) throws(StoreError) in
+            try reader.peers().map { (peer) throws(StoreError) in
+                let owed = try reader.changeCount(after: peer.acked)
+                let lag = Timestamp.parse(peer.ackedAt ?? peer.addedAt).map {
+                    max(0, (now.nanoseconds - $0) / 1_000_000_000)
+                }
+                return PeerView(peer: peer, owed: owed, lagSeconds: owed > 0 ? lag : 0, record: records[peer.address])
+            }
+        } ?? []
+    }
+
+    /// Forgets how far a peer has been told. An old address leaves the list; one that is still a peer is told everything
+    /// again, also what was deleted.
+    public func forgetPeer(address: String, _ caller: Caller) async throws(OperationError) -> Stamped<Void> {
+        try caller.require(.admin)
+        let known = try await read("peers", caller) { (reader) throws(StoreError) in try reader.peers() }
+        guard known.value.contains(where: { $0.address == address }) else { throw .notFound() }
+        let now = now()
+        let command = NotePeersCommand(dropped: [address], at: now.text)
+        return try await submit(.notePeers(command), caller.withoutIdempotency, needs: .admin, at: now).with(())
+    }
+}
+
+extension PushCommand {
+    /// In a dry run every valid item of v0.6.3's kinds counts as one that would change nothing.
+    fileprivate var dryRunCount: Int {
+        [
+            memories.count, deletions.count, archives.count, restores.count, links.count, pending == nil ? 0 : 1,
+            decisions.count, standards.count, clears.count,
+        ].reduce(0, +)
+    }
+}

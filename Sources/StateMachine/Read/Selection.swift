@@ -1,0 +1,135 @@
+/// Rows that were chosen but not read yet. A page of large memories can be far larger than what one request may hold,
+/// so choosing and reading are apart. A selection holds only for the state in which it was made.
+
+/// A row that knows roughly how much memory it takes.
+public protocol WeighedRow: Sendable {
+    var weightBytes: Int { get }
+}
+
+/// Where the reading of some rows stands. It never changes, so a read that was broken off can be repeated.
+public struct RowCursor<Row: Sendable>: Sendable {
+    /// Reads rows until they weigh about so many bytes. `rest` is nil behind the last row.
+    public let next: @Sendable (StoreReader, _ bytesMax: Int) throws(StoreError) -> (rows: [Row], rest: RowCursor?)
+}
+
+public struct Selection<Row: WeighedRow>: Sendable {
+    fileprivate var numbers: ArraySlice<Int64>
+    fileprivate let load: @Sendable (StoreReader, Int64) throws(StoreError) -> Row
+
+    public var count: Int { numbers.count }
+
+    public var cursor: RowCursor<Row> {
+        RowCursor { (reader, bytesMax) throws(StoreError) in
+            var (rows, bytes, rest) = ([Row](), 0, self)
+            while bytes < bytesMax, let number = rest.numbers.popFirst() {
+                let row = try load(reader, number)
+                bytes += row.weightBytes
+                rows.append(row)
+            }
+            return (rows, rest.numbers.isEmpty ? nil : rest.cursor)
+        }
+    }
+
+    public func last(_ reader: StoreReader) throws(StoreError) -> Row? {
+        guard let number = numbers.last else { return nil }
+        return try load(reader, number)
+    }
+
+    /// Looks at one row at a time, and keeps none of them in memory.
+    public func filter(_ reader: StoreReader, _ isKept: (Row) -> Bool) throws(StoreError) -> Selection {
+        var kept = Selection(numbers: [], load: load)
+        for number in numbers where isKept(try load(reader, number)) { kept.numbers.append(number) }
+        return kept
+    }
+
+    func all(_ reader: StoreReader) throws(StoreError) -> [Row] { try cursor.next(reader, .max).rows }
+}
+
+extension StoreReader {
+    /// The rows of `list`.
+    public func select(_ query: ListQuery, now: String) throws(StoreError) -> Selection<Memory> {
+        selection(try rowNumbers(query, now: now))
+    }
+
+    /// The rows of `search`.
+    public func select(_ query: SearchQuery, now: String) throws(StoreError) -> Selection<Memory> {
+        selection(try rowNumbers(query, now: now))
+    }
+
+    /// All live memories, by creation.
+    public func selectLive(now: String) throws(StoreError) -> Selection<Memory> { selection(try exportOrder(now: now)) }
+
+    /// The rows of `archived`.
+    public func selectArchived(
+        namespace: String?, limit: Int, offset: Int, after: (archivedAt: String, id: String)?
+    ) throws(StoreError) -> Selection<ArchivedMemory> {
+        let numbers = try archiveRowNumbers(namespace: namespace, limit: limit, offset: offset, after: after)
+        return Self.selection(numbers, "SELECT \(ArchivedMemory.columns) FROM archive WHERE rowid = ?1") {
+            ArchivedMemory($0)
+        }
+    }
+
+    /// The rows of `pendingActions`.
+    public func selectPending(
+        status: String?, limit: Int, before: Int64?
+    ) throws(StoreError) -> Selection<PendingAction> {
+        let numbers = try pendingNumbers(status: status, limit: limit, before: before)
+        return Self.selection(numbers, "SELECT \(PendingRow.columns) FROM pending WHERE number = ?1") {
+            (statement) throws(StoreError) in PendingAction(try PendingRow(statement))
+        }
+    }
+
+    /// All links between live memories, by their keys.
+    public static func liveLinks(now: String, after last: Link? = nil) -> RowCursor<Link> {
+        RowCursor { (reader, bytesMax) throws(StoreError) in
+            var (links, bytes) = ([Link](), 0)
+            while bytes < bytesMax {
+                let more = try reader.exportLinks(now: now, after: links.last ?? last)
+                if more.isEmpty { return (links, nil) }
+                bytes += more.weightBytes
+                links += more
+            }
+            return (links, liveLinks(now: now, after: links.last ?? last))
+        }
+    }
+
+    private func selection(_ numbers: [Int64]) -> Selection<Memory> {
+        Self.selection(numbers, "SELECT \(MemoryRow.columns) FROM memories WHERE row = ?1") { MemoryRow($0).memory }
+    }
+
+    private static func selection<Row>(
+        _ numbers: [Int64], _ sql: String, _ make: @escaping @Sendable (Statement) throws(StoreError) -> Row
+    ) -> Selection<Row> {
+        Selection(numbers: numbers[...]) { (reader, number) throws(StoreError) in
+            let statement = try reader.database.statement(sql)
+            defer { statement.reset() }
+            try statement.bind(1, number)
+            guard try statement.step() else {
+                throw StoreError(doing: "read row \(number)", message: "an index names it, but it is missing")
+            }
+            return try make(statement)
+        }
+    }
+}
+
+extension Memory: WeighedRow {
+    public var weightBytes: Int {
+        tags.reduce(400 + title.utf8.count + content.utf8.count + metadata.utf8.count) { $0 + $1.utf8.count }
+    }
+}
+
+extension ArchivedMemory: WeighedRow {
+    public var weightBytes: Int { memory.weightBytes + reason.utf8.count }
+}
+
+extension PendingAction: WeighedRow {
+    public var weightBytes: Int { 400 + payload.utf8.count + approvals.utf8.count }
+}
+
+extension Link: WeighedRow {
+    public var weightBytes: Int { 120 + sourceID.utf8.count + targetID.utf8.count }
+}
+
+extension Array: WeighedRow where Element: WeighedRow {
+    public var weightBytes: Int { reduce(0) { $0 + $1.weightBytes } }
+}
