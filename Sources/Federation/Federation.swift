@@ -16,29 +16,27 @@ public final class Federation: Sendable {
     let watch: StandingWatch
     public let health = PeerHealth()
     private let service: any MemoryService
-    private let isLeader: @Sendable () -> Bool
+    private let leadsSince: @Sendable () -> UInt64?
     private let tls: TLSContext
     private let loops: any EventLoopGroup
     private let clock: any Clock
     private let logger: Logger
-    private let startChange: Int64
 
-    /// Must be made before the node serves clients, so that a new peer is told all that they do.
+    /// - Parameter leadsSince: the index of the first entry of this node's term as leader; nil while it does not lead.
     public init(
         options: FederationOptions, service: any MemoryService, store: MemoryStore,
-        isLeader: @escaping @Sendable () -> Bool,
+        leadsSince: @escaping @Sendable () -> UInt64?,
         tls: TLSContext, loops: any EventLoopGroup, clock: any Clock, logger: Logger
     ) {
         self.options = options
         self.service = service
-        self.isLeader = isLeader
+        self.leadsSince = leadsSince
         self.tls = tls
         self.loops = loops
         self.clock = clock
         self.logger = logger
         watch = StandingWatch(loops: loops)
         store.observePeers { [watch] in watch.update($0) }
-        startChange = watch.current.lastChange
     }
 
     /// The same service, but its writes are answered only when enough peers have them.
@@ -50,9 +48,9 @@ public final class Federation: Sendable {
     public func run() async {
         var hasSaid = false
         while !Task.isCancelled {
-            if isLeader() {
+            if let index = leadsSince() {
                 if service.featureLevel() >= FeatureLevel.changes {
-                    await lead()
+                    await lead(since: index)
                 } else if !hasSaid {
                     hasSaid = true
                     logger.notice(
@@ -64,15 +62,15 @@ public final class Federation: Sendable {
     }
 
     /// Until this node leads no more.
-    private func lead() async {
+    private func lead(since index: UInt64) async {
         let notes = PeerNotes(service: service, clock: clock, loops: loops, logger: logger)
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await notes.run() }
             for peer in options.peers {
-                group.addTask { await self.makeTeller(peer, notes).run() }
+                group.addTask { await self.makeTeller(peer, notes, since: index).run() }
                 group.addTask { await self.makeCatchUp(peer, notes).run() }
             }
-            while isLeader(), !Task.isCancelled { await pause() }
+            while leadsSince() != nil, !Task.isCancelled { await pause() }
             group.cancelAll()
         }
     }
@@ -81,7 +79,7 @@ public final class Federation: Sendable {
         do { try await Task.sleep(for: .milliseconds(50)) } catch { return }
     }
 
-    private func makeTeller(_ peer: PeerURL, _ notes: PeerNotes) -> PeerTeller {
+    private func makeTeller(_ peer: PeerURL, _ notes: PeerNotes, since index: UInt64) -> PeerTeller {
         let connection = PeerConnection(peer, options: options, tls: tls, loops: loops)
         let sibling = SiblingCheck(connection, service)
         let (service, timeout) = (service, max(1_000, options.quorumTimeoutMilliseconds))
@@ -98,7 +96,8 @@ public final class Federation: Sendable {
             },
             related: { item in await Self.related(to: item, service) })
         return PeerTeller(
-            address: peer.text, startChange: startChange, options: options, service: service, delivery: delivery,
+            address: peer.text, startChange: Change.number(index: index) - 1, options: options, service: service,
+            delivery: delivery,
             watch: watch, notes: notes,
             health: health, clock: clock, logger: logger)
     }

@@ -25,7 +25,7 @@ struct PeerTeller: Sendable {
     private static let secondTryNanoseconds: UInt64 = 2_000_000_000
 
     let address: String
-    /// The newest change when this node started.
+    /// Every change with a higher number was made while this node led.
     let startChange: Int64
     let options: FederationOptions
     let service: any MemoryService
@@ -101,12 +101,14 @@ struct PeerTeller: Sendable {
 
     private func begun() async throws(ServiceError) -> Progress {
         let (address, now) = (address, clock.monotonicNanoseconds())
+        // A copy must hold all that earlier leaders did, which a node that was just elected may not have applied.
+        _ = try await service.readBarrier(.linearizable, timeoutMilliseconds: Int(Self.pauseMillisecondsMax))
         let peer = try await service.read { (reader) throws(StoreError) in
             try reader.peers().first { $0.address == address }
         }
         guard let peer else {
             // A new peer gets a copy of what was there. A copy shows no deletions, so the stream takes over where this
-            // node started: clients may have written before it came to lead and to look at the peer.
+            // node began to lead. Earlier changes are not replayed: they could undo what the peer has done since.
             let copy = StoreCopy(through: startChange, isKnown: false, acked: 0, ackedAt: nil)
             notes.add(.init(address: address, copy: copy.text))
             return Progress(position: startChange, copy: copy, countsFrom: afterDeadline, parkedAt: now)

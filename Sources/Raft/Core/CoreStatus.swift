@@ -36,6 +36,8 @@ public struct CoreStatus: Hashable, Sendable {
     public var commit: LogIndex
     public var applied: LogIndex
     public var lastIndex: LogIndex
+    /// Where the entries of the log's last term begin. On a leader that is its own term.
+    public var lastTermStart: LogIndex
     /// The log starts after this position.
     public var base: LogPosition
     public var durableIndex: LogIndex
@@ -72,7 +74,8 @@ extension RaftCore {
             nodeID: nodeID, role: role, term: hardState.term, leader: leader, configuration: configuration,
             configurationIndex: history.newestIndex, isExcluded: standing.isRemoved || standing.isDisplaced,
             isTransferring: transfer != nil, leaseIsValid: leaseIsValid, storageIsLow: storageIsLow,
-            commit: commit, applied: applied, lastIndex: log.lastIndex, base: log.base, durableIndex: durableIndex,
+            commit: commit, applied: applied, lastIndex: log.lastIndex,
+            lastTermStart: log.firstIndex(ofTermAt: log.lastIndex), base: log.base, durableIndex: durableIndex,
             peers: peers.filter { $0.departure == nil }.map {
                 CoreStatus.Peer(
                     peer: $0.peer, match: $0.match, next: $0.next, state: $0.state,

@@ -186,7 +186,11 @@ struct RunningParts {
     func makeFederation(_ service: MemoryCluster, _ node: RaftNode, logger: Logger) throws -> Federation? {
         guard let options = configuration.federation else { return nil }
         return Federation(
-            options: options, service: service, store: store, isLeader: { node.status.role == .leader },
+            options: options, service: service, store: store,
+            leadsSince: {
+                let status = node.status
+                return status.role == .leader ? status.lastTermStart.rawValue : nil
+            },
             tls: try configuration.peerCertificates.context(), loops: clientLoops, clock: clusterClock,
             logger: logger)
     }

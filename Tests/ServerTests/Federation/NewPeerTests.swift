@@ -10,14 +10,16 @@ import Testing
 @testable import HTTP
 
 struct NewPeerTests {
-    @Test func `what is deleted and archived between the start and the first look at a peer is told to it`()
+    @Test func `a new peer is told what was deleted since the election, and no older deletion`()
         async throws
     {
         let contract = try Contract()
         var ids: [String] = []
-        for title in ["deleted", "archived", "kept"] {
+        for title in ["deleted", "archived", "kept", "old"] {
             ids.append(try await contract.create(#"{"title":"\#(title)","content":"c"}"#))
         }
+        #expect(await contract.send("DELETE", "/api/v1/memories/\(ids[3])").status == 200)
+        let elected = contract.service.index + 1
         let heard = Mutex("")
         let peer: HTTPServer.Handler = { request in
             heard.withLock { $0 += String(decoding: request.body, as: UTF8.self) }
@@ -28,7 +30,7 @@ struct NewPeerTests {
                 quorumWrites: 1, peers: [try PeerURL(parsing: "http://127.0.0.1:\(port)")], hostName: "here")
             options.catchUpSeconds = 0
             let federation = Federation(
-                options: options, service: contract.service, store: contract.service.store, isLeader: { true },
+                options: options, service: contract.service, store: contract.service.store, leadsSince: { elected },
                 tls: try TLSContext.client(authorityFile: nil, certificateFile: nil, keyFile: nil),
                 loops: MultiThreadedEventLoopGroup.singleton, clock: HandClock(), logger: Logger(label: "test"))
             #expect(await contract.send("DELETE", "/api/v1/memories/\(ids[0])").status == 200)
@@ -37,6 +39,7 @@ struct NewPeerTests {
             for part in [#""deletions":["\#(ids[0])"]"#, #""archives":["\#(ids[1])"]"#, #""title":"kept""#] {
                 try await waitUntil("the peer hears \(part)") { heard.withLock { $0.contains(part) } }
             }
+            #expect(heard.withLock { !$0.contains(ids[3]) })
         }
     }
 }
