@@ -8,6 +8,9 @@ struct ResponseParser {
     /// Head bytes are bounded by this; no node of ours comes near.
     static let headBytesMax = 16 * 1024
 
+    /// Whoever wants only the status asks strangers, whose heads may be full of cookies and policies.
+    private var headBytesMax: Int { readsBody ? Self.headBytesMax : 256 * 1024 }
+
     private enum State {
         case head
         case body(status: Int, head: ByteBuffer, length: Int)
@@ -82,18 +85,18 @@ struct ResponseParser {
     }
 
     private mutating func takeHead(_ buffer: inout ByteBuffer) throws(ExchangeError) -> Bool {
-        let scan = buffer.withUnsafeReadableBytes { ResponseHead.scan($0) }
+        let scan = buffer.withUnsafeReadableBytes { [readsBody] in ResponseHead.scan($0, readsFraming: readsBody) }
         switch scan {
         case .incomplete:
-            guard buffer.readableBytes <= ResponseParser.headBytesMax else {
-                throw .malformed("the head is larger than \(ResponseParser.headBytesMax) bytes")
+            guard buffer.readableBytes <= headBytesMax else {
+                throw .malformed("the head is larger than \(headBytesMax) bytes")
             }
             return false
         case .malformed(let reason):
             throw .malformed(reason)
         case .complete(let scanned):
-            guard scanned.bytes <= ResponseParser.headBytesMax else {
-                throw .malformed("the head is larger than \(ResponseParser.headBytesMax) bytes")
+            guard scanned.bytes <= headBytesMax else {
+                throw .malformed("the head is larger than \(headBytesMax) bytes")
             }
             guard let head = buffer.readSlice(length: scanned.bytes) else { return false }
             try enterBody(scanned, head: head)
@@ -103,7 +106,7 @@ struct ResponseParser {
 
     private mutating func enterBody(_ scanned: ResponseHead, head: ByteBuffer) throws(ExchangeError) {
         // Interim responses (RFC 9110 §15.2) precede the one that counts.
-        if scanned.status < 200 { return }
+        if scanned.status < 200, readsBody || scanned.status != 101 { return }
         closesAfterResponse = scanned.closes || !readsBody
         if !readsBody || scanned.status == 204 || scanned.status == 304 {
             state = .body(status: scanned.status, head: head, length: 0)
@@ -158,7 +161,7 @@ struct ResponseHead {
     var closes = false
 
     /// Reads status line and headers if all of them are there.
-    static func scan(_ bytes: UnsafeRawBufferPointer) -> Scan {
+    static func scan(_ bytes: UnsafeRawBufferPointer, readsFraming: Bool) -> Scan {
         var head = ResponseHead()
         var start = 0
         var isFirst = true
@@ -170,12 +173,13 @@ struct ResponseHead {
             let line = UnsafeRawBufferPointer(rebasing: bytes[start..<lineEnd])
             start = end + 1
             if isFirst {
+                if line.isEmpty { continue }
                 guard head.readStatusLine(line) else { return .malformed("no HTTP/1.x status line") }
                 isFirst = false
             } else if line.isEmpty {
                 head.bytes = start
                 return .complete(head)
-            } else if let reason = head.readHeader(line) {
+            } else if readsFraming, let reason = head.readHeader(line) {
                 return .malformed(reason)
             }
         }

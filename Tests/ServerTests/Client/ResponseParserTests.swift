@@ -92,4 +92,17 @@ struct ResponseParserTests {
         let text = "HTTP/1.1 200 OK\r\nX: " + String(repeating: "x", count: 20_000)
         #expect(throws: ExchangeError.self) { try parse(text, pieces: 4096) }
     }
+
+    @Test func `whoever wants only the status gets it, whatever else the head says`() throws {
+        for field in [
+            "Transfer-Encoding: gzip, chunked", "Content-Length: 9", "X: " + String(repeating: "x", count: 70_000),
+        ] {
+            var (parser, bytes) = (
+                ResponseParser(bodyBytesMax: 0), ByteBuffer(string: "\r\nHTTP/1.1 200 OK\r\n\(field)\r\n\r\n")
+            )
+            parser.readsBody = false
+            let status = try parser.next(&bytes)?.status
+            #expect(status == 200 && parser.closesAfterResponse)
+        }
+    }
 }
