@@ -15,7 +15,7 @@ struct HTTPDateCache {
     /// The whole line, with its end.
     mutating func line() -> String {
         let now = time(nil)
-        if second != now { (second, cached) = (now, "date: \(Self.text(secondsSinceEpoch: now))\r\n") }
+        if second != now { (second, cached) = (now, "Date: \(Self.text(secondsSinceEpoch: now))\r\n") }
         return cached
     }
 

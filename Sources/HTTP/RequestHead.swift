@@ -30,6 +30,9 @@ struct RequestHead {
                 declaredBytes = Int(value) ?? .max
             } else if ASCII.equalIgnoringCase(name, "expect") {
                 expectsContinue = !framing.isOldVersion && ASCII.equalIgnoringCase(value, "100-continue")
+            } else if framing.isOldVersion, ASCII.equalIgnoringCase(name, "transfer-encoding") {
+                // HTTP/1.0 has no chunks, so a proxy may have seen another end of this request than the parser.
+                framing.closes = true
             } else if ASCII.equalIgnoringCase(name, "upgrade") {
                 // The parser reads nothing behind an offer of another protocol, which Java's client makes by default.
                 framing.closes = true

@@ -43,7 +43,7 @@ struct ResponseFraming {
         } else if !hasLength {
             writeLength(of: response, to: &bytes)
         }
-        if closes || isOldVersion { Self.write("connection", closes ? "close" : "keep-alive", to: &bytes) }
+        if closes || isOldVersion { Self.write("Connection", closes ? "close" : "keep-alive", to: &bytes) }
         bytes.writeString(date)
         bytes.writeStaticString("\r\n")
         if includesBody, hasBody { bytes.writeBytes(response.body) }
@@ -52,12 +52,12 @@ struct ResponseFraming {
 
     private mutating func writeLength(of response: APIResponse, to bytes: inout ByteBuffer) {
         if response.stream == nil {
-            Self.write("content-length", String(response.body.count), to: &bytes)
+            Self.write("Content-Length", String(response.body.count), to: &bytes)
         } else if isOldVersion {
             closes = true
         } else {
             isChunked = true
-            Self.write("transfer-encoding", "chunked", to: &bytes)
+            Self.write("Transfer-Encoding", "chunked", to: &bytes)
         }
     }
 

@@ -14,6 +14,7 @@ final class ServerConnection: ChannelDuplexHandler {
     static let smallBytesMax = 64 << 10
     /// A socket that is closed with bytes unread takes back what it sent last, so the client gets time to close first.
     private static let lingerTime = TimeAmount.seconds(2)
+    private static let answersInARowMax = 8
 
     private enum Input {
         case head
@@ -44,6 +45,7 @@ final class ServerConnection: ChannelDuplexHandler {
     private var input = Input.head
     private var output = Output.none
     private var queued = CircularBuffer<Arrival>(initialCapacity: 2)
+    private var answersInARow = 0
     private var isReadWithheld = false
     private var hasInputEnded = false
     private var request = APIRequest(method: "", path: "")
@@ -130,7 +132,7 @@ final class ServerConnection: ChannelDuplexHandler {
         case (.discardedBody, .garbage), (.discardedBody, .end):
             framing.closes = true
             completeInput()
-        case (_, .garbage): refuse(.text(400, "the request is not valid HTTP/1.1, or its head is too large"))
+        case (_, .garbage): refuse(.malformed)
         case (_, .part(.head(let head))): begin(head)
         case (.body, .part(.body(let bytes))): collect(bytes)
         case (_, .part(.body)): lastProgress = .now()
@@ -210,7 +212,8 @@ final class ServerConnection: ChannelDuplexHandler {
         let bytes = framing.head(of: response, date: set.dates.line(), includesBody: isWhole)
         guard !isWhole, framing.hasBody else { return sendLast(bytes) }
         context.writeAndFlush(wrapOutboundOut(bytes), promise: nil)
-        let (loop, logger) = (context.eventLoop, set.logger)
+        Self.limitUnsentBytes(of: context.channel)
+        let (loop, logger, path) = (context.eventLoop, set.logger, request.path)
         let connection = NIOLoopBound(self, eventLoop: loop)
         let writer = BodyWriter { piece in
             try await loop.flatSubmit { connection.value.sendPiece(piece, of: response.body.count, on: loop) }.get()
@@ -222,10 +225,18 @@ final class ServerConnection: ChannelDuplexHandler {
                 loop.execute { connection.value.sendLast(connection.value.framing.end) }
             } catch {
                 // Without its last chunk, no client takes half an answer for a whole one.
-                logger.log(level: Task.isCancelled ? .debug : .notice, "an answer was broken off: \(error)")
+                logger.log(level: Task.isCancelled ? .debug : .notice, "the answer to \(path) was broken off: \(error)")
                 loop.execute { connection.value.close() }
             }
         }
+    }
+
+    /// Linux takes megabytes for a socket, and asks for more only when a third of them is gone, so a client that reads
+    /// slowly would seem not to read at all. `TCP_NOTSENT_LOWAT` makes the steps small, and leaves alone what is in flight.
+    private static func limitUnsentBytes(of channel: any Channel) {
+        #if os(Linux)
+        _ = channel.setOption(.tcpOption(.init(rawValue: 25)), value: 128 << 10)
+        #endif
     }
 
     private func sendPiece(
@@ -254,6 +265,13 @@ final class ServerConnection: ChannelDuplexHandler {
     /// The request was read to its end and its answer is out.
     private func finish() {
         guard let context else { return }
+        answersInARow = queued.isEmpty ? 0 : answersInARow + 1
+        guard answersInARow <= Self.answersInARowMax else {
+            // The event loop looks at no socket while tasks follow each other, so a pipeline has to pause.
+            (output, answersInARow) = (.working, 0)
+            context.eventLoop.assumeIsolated().scheduleTask(in: .microseconds(500)) { self.finish() }
+            return
+        }
         (output, lastProgress) = (.none, .now())
         if framing.closes || set.isStopping {
             if hasInputEnded { return close() }
@@ -270,6 +288,11 @@ final class ServerConnection: ChannelDuplexHandler {
 }
 
 extension APIResponse {
+    fileprivate static let malformed = text(
+        400,
+        "the request is not valid HTTP/1.1, or its head is too large; "
+            + "in a URL, blanks and letters beyond ASCII must be percent-encoded")
+
     fileprivate static var outOfRoom: APIResponse {
         var response = json(503, Array(#"{"error":"too many large requests and answers are under way"}"#.utf8))
         response.headers["retry-after"] = "1"

@@ -1,6 +1,6 @@
 /// Why an operation did not do what it was asked. The words are those of v0.6.3; each surface adds its own codes.
 
-public struct OperationError: Error, Sendable {
+public struct OperationError: Error, Sendable, CustomStringConvertible {
     public indirect enum Reason: Sendable {
         /// A value breaks a rule.
         case invalid(String)
@@ -24,6 +24,9 @@ public struct OperationError: Error, Sendable {
     public var reason: Reason
     /// The state in which it was decided, when the store was asked.
     public var stamp: StateStamp?
+
+    /// This is for the log; a surface makes its answer from `reason`.
+    public var description: String { if case .service(.storage(let text)) = reason { text } else { "\(reason)" } }
 
     init(_ reason: Reason, at stamp: StateStamp? = nil) {
         self.reason = reason

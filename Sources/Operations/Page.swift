@@ -41,15 +41,21 @@ extension StoreReader {
 }
 
 extension MemoryOperations {
-    /// A query that may have to pin its state, and returns nil when it cannot.
+    /// A query that may have to pin its state, and returns nil when it cannot. It is then tried again for as long
+    /// as a read may wait.
     func pagedQuery<Value: Sendable>(
         _ name: String, _ caller: Caller, _ body: @escaping @Sendable (StoreReader, Moment) throws(StoreError) -> Value?
     ) async throws(OperationError) -> Stamped<Value> {
-        let found = try await query(name, caller, body)
-        guard let value = found.value else {
-            throw OperationError(.service(.overloaded(reason: "too many large answers are under way")))
+        let deadline = ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: options.readTimeoutMilliseconds))
+        let refusal = OperationError(.service(.overloaded(reason: "too many large answers are under way")))
+        var pause = Duration.milliseconds(100)
+        while true {
+            let found = try await query(name, caller, body)
+            if let value = found.value { return found.with(value) }
+            guard ContinuousClock.now + pause < deadline else { throw refusal }
+            do { try await Task.sleep(for: pause) } catch { throw refusal }
+            pause = min(pause * 2, .milliseconds(600))
         }
-        return found.with(value)
     }
 
     /// Reads the next rows, and encodes them on the thread that read them.

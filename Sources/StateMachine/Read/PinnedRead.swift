@@ -5,88 +5,115 @@
 import CSQLite
 import Synchronization
 
-public final class PinnedRead: @unchecked Sendable {
-    // Sendable: `reader` is touched only under `lastUse`, and a read takes it out, so one thread at a time has the
-    // connection. The read that pins hands this object to others only by returning.
-    private var reader: StoreReader?
-    /// It is nil while a read runs.
-    private let lastUse = Mutex<ContinuousClock.Instant?>(.now)
-    private let walBytesMax: UInt64
-
-    fileprivate init(_ reader: StoreReader, walBytesMax: UInt64) throws(StoreError) {
-        self.reader = reader
-        // The file never shrinks, so only further growth counts.
-        self.walBytesMax = max(walBytesMax, try Self.walBytes(reader.database))
-        // Rows are read once and in order from here on, so a cache would only take memory.
-        try reader.database.execute("PRAGMA cache_size = -128")
-        sqlite3_db_release_memory(reader.database.handle)
+public final class PinnedRead: Sendable {
+    private final class Kept: @unchecked Sendable {
+        // Sendable: a read sets `State.lastUse` to nil while it has the connection, so no second one can begin. The
+        // read that pins hands the `PinnedRead` to others only by returning.
+        let reader: StoreReader
+        init(_ reader: StoreReader) { self.reader = reader }
     }
-
-    private static func walBytes(_ database: Database) throws(StoreError) -> UInt64 {
-        try database.files.size(database.path + "-wal")
+    private struct State {
+        /// The failure says why the state was given up.
+        var kept: Result<Kept, StoreError>
+        /// It is nil while a read runs.
+        var lastUse: ContinuousClock.Instant? = .now
     }
+    private let state: Mutex<State>
+
+    fileprivate init(_ reader: StoreReader) { state = Mutex(State(kept: .success(Kept(reader)))) }
 
     /// Runs `body` on the kept state. Calls must not overlap.
     /// - Throws: also when the state was given up.
-    public func read<Result>(
-        until interruption: ReadInterruption? = nil, _ body: (StoreReader) throws(StoreError) -> Result
-    ) throws(StoreError) -> Result {
-        let taken = Taken()
-        lastUse.withLock { use in (taken.reader, reader, use) = (reader, nil, nil) }
-        guard let kept = taken.reader, try Self.walBytes(kept.database) <= walBytesMax else {
-            throw StoreError(doing: "go on with a large answer", message: "its client read it too slowly")
+    public func read<Value>(
+        until interruption: ReadInterruption? = nil, _ body: (StoreReader) throws(StoreError) -> Value
+    ) throws(StoreError) -> Value {
+        let kept = state.withLock { state in
+            precondition(state.lastUse != nil, "a pinned state is read by one thread at a time")
+            state.lastUse = nil
+            return state.kept
         }
-        defer { lastUse.withLock { use in (reader, use) = (taken.reader, .now) } }
-        return try kept.run(until: interruption, body)
+        defer { state.withLock { $0.lastUse = .now } }
+        return try kept.get().reader.run(until: interruption, body)
     }
 
-    /// Carries the reader past the lock. Sendable: it never leaves the call that made it.
-    private final class Taken: @unchecked Sendable {
-        var reader: StoreReader?
+    fileprivate var idleTime: Duration { state.withLock { $0.lastUse?.duration(to: .now) ?? .zero } }
+
+    fileprivate func end(because reason: String) {
+        state.withLock { $0.kept = .failure(StoreError(doing: "go on with a large answer", message: reason)) }
     }
-
-    fileprivate var idleTime: Duration { lastUse.withLock { $0?.duration(to: .now) ?? .zero } }
-
-    fileprivate func end() { lastUse.withLock { _ in reader = nil } }
 }
 
 /// The pinned reads of one store.
+///
+/// Short reads that overlap keep the write-ahead file growing just as one long read does. So at half of its bound the
+/// pins drain: no new one is made until the last has ended, and a checkpoint has let the file begin again.
 final class PinnedReads: Sendable {
     private struct Entry {
         weak var read: PinnedRead?
     }
-    /// When all places are taken, a read that was not used for this long gives way to a new one.
-    private static let idleTimeMax = Duration.seconds(2)
+    private struct State {
+        var entries: [Entry] = []
+        var isDraining = false
+        var drainedAt: ContinuousClock.Instant?
+        var reads: [PinnedRead] { entries.compactMap(\.read) }
+    }
+    /// A read that was not used for this long gives way when it keeps a new one waiting.
+    private static let idleTimeMax = Duration.seconds(3)
+    /// The checkpoint comes with the next write. Where none comes for this long, nothing grows either.
+    private static let checkpointWait = Duration.milliseconds(500)
 
     private let options: StoreOptions
-    private let entries = Mutex<[Entry]>([])
+    private let state = Mutex(State())
 
     init(_ options: StoreOptions) { self.options = options }
 
-    fileprivate func pin(_ reader: StoreReader) throws(StoreError) -> PinnedRead? {
-        let pinned = try PinnedRead(reader, walBytesMax: options.pinnedWALBytesMax)
-        return entries.withLock { entries in
-            var reads = entries.compactMap(\.read)
-            if reads.count >= options.pinnedReadsMax {
-                guard let idlest = reads.max(by: { $0.idleTime < $1.idleTime }), idlest.idleTime > Self.idleTimeMax
-                else { return nil }
-                idlest.end()
-                reads.removeAll { $0 === idlest }
-            }
-            entries = (reads + [pinned]).map { Entry(read: $0) }
-            return pinned
+    var isDrained: Bool { state.withLock { $0.isDraining && $0.reads.isEmpty } }
+
+    func noteCheckpoint(walBytes: Int64) {
+        let isPinned = state.withLock { state in
+            state.isDraining = walBytes > options.pinnedWALBytesMax / 2 && !state.reads.isEmpty
+            state.drainedAt = nil
+            return state.isDraining
         }
+        if isPinned, walBytes > options.pinnedWALBytesMax { endAll(because: "too much was written while it was sent") }
     }
 
-    func endAll() { for entry in entries.withLock({ $0 }) { entry.read?.end() } }
+    func endAll(because reason: String) {
+        for entry in state.withLock({ exchange(&$0.entries, with: []) }) { entry.read?.end(because: reason) }
+    }
+
+    fileprivate func admit(_ pinned: PinnedRead) -> Bool {
+        state.withLock { state in
+            var reads = state.reads
+            defer { state.entries = reads.map { Entry(read: $0) } }
+            while reads.count >= (state.isDraining ? 1 : options.pinnedReadsMax) {
+                guard let idlest = reads.max(by: { $0.idleTime < $1.idleTime }), idlest.idleTime > Self.idleTimeMax
+                else { return false }
+                idlest.end(because: "its client had stopped reading, and another one waited")
+                reads.removeAll { $0 === idlest }
+            }
+            if state.isDraining {
+                let since = state.drainedAt ?? .now
+                state.drainedAt = since
+                guard since + Self.checkpointWait < .now else { return false }
+                state.isDraining = false
+            }
+            reads.append(pinned)
+            return true
+        }
+    }
 }
 
 extension StoreReader {
     /// Keeps this state for later reads. A read can be pinned once.
-    /// - Returns: nil when too many states are kept already.
+    /// - Returns: nil when no further state can be kept now.
     public func pin() throws(StoreError) -> PinnedRead? {
-        guard let loan, !loan.reader.isPinned else { return nil }
+        let pinned = PinnedRead(self)
+        guard let loan, !loan.reader.isPinned, loan.pins.admit(pinned) else { return nil }
         loan.reader.isPinned = true
-        return try loan.pins.pin(self)
+        // Rows are read once and in order from here on, so a cache would only take memory.
+        try database.execute("PRAGMA cache_size = -128")
+        sqlite3_db_release_memory(database.handle)
+        return pinned
     }
 }

@@ -154,6 +154,8 @@ public final class MemoryStore: @unchecked Sendable {
         let outcomes: [[UInt8]]
         do {
             outcomes = try writer.apply(batch)
+            if pool.pins.isDrained { try writer.checkpoint() }
+            if let bytes = writer.checkpointedWALBytes.take() { pool.pins.noteCheckpoint(walBytes: bytes) }
         } catch {
             self.writer = nil
             throw error

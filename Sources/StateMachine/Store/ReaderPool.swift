@@ -34,7 +34,7 @@ final class ReaderPool: @unchecked Sendable {
 
     private let mutex: UnsafeMutablePointer<pthread_mutex_t>
     private let returned: UnsafeMutablePointer<pthread_cond_t>
-    private let pins: PinnedReads
+    let pins: PinnedReads
     private let cacheBytes: Int
     private let connectionsMax: Int
     private var generation: Generation?
@@ -119,7 +119,7 @@ final class ReaderPool: @unchecked Sendable {
 
     func close() {
         replace(with: nil, index)
-        pins.endAll()
+        pins.endAll(because: "the store is closed")
     }
 
     private func replace(with next: Generation?, _ index: RecallIndex) {

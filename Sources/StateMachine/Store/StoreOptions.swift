@@ -13,7 +13,7 @@ public struct StoreOptions: Hashable, Sendable {
     /// Large answers that may keep their state at the same time, each with a connection of its own.
     public var pinnedReadsMax: Int = 64
     /// A kept state is given up when the write-ahead file, which it keeps from being reused, grows beyond this.
-    public var pinnedWALBytesMax: UInt64 = 256 << 20
+    public var pinnedWALBytesMax: Int64 = 256 << 20
     /// Logged seconds for which the outcome under an idempotency key is kept. Equal on every node.
     public var outcomeTTLSeconds: Int64 = 86_400
     /// Outcomes kept at most; the oldest go first. Equal on every node.

@@ -13,6 +13,8 @@ final class Writer {
     private var bytesWritten: Int64 = 0
     /// The last entry that is known to survive a power cut; 0 before the first checkpoint.
     private(set) var durableIndex: UInt64 = 0
+    /// How much of the write-ahead file was in use at the last checkpoint, until somebody takes note of it.
+    var checkpointedWALBytes: Int64?
     private let background = BackgroundCheckpoint()
 
     init(generation: Generation, options: StoreOptions) throws(StoreError) {
@@ -77,6 +79,7 @@ final class Writer {
         // With readers in the way SQLite may have copied, and then also synced, nothing. Frames in a synced write-ahead
         // file are as durable as pages in the database. (That file carries no locks, so opening it beside SQLite is safe.)
         if moved < frames { try database.files.syncFile(database.path + "-wal") }
+        checkpointedWALBytes = Int64(frames) * pageBytes
         bytesWritten = 0
         durableIndex = context.meta.applied.index
     }

@@ -70,6 +70,15 @@ import Testing
         }
     }
 
+    @Test func `a long pipeline is answered whole and in order, across its pauses`() async throws {
+        try await withListener(handler: { .text(200, $0.path) }) { port, _ in
+            let paths = (0..<100).map { "/\($0)" }
+            let requests = paths.map { "GET \($0) HTTP/1.1\r\nHost: x\r\n\r\n" }.joined()
+            let answers = try await RawClient.exchange(port: port, answers: paths.count, [requests])
+            #expect(answers.map(\.body) == paths)
+        }
+    }
+
     @Test func `an offer of another protocol is answered, and the client is told to connect anew`() async throws {
         try await withListener(handler: { .json(200, $0.body) }) { port, _ in
             let offer =

@@ -85,19 +85,37 @@ struct LargeAnswerTests {
         #expect(await contract.send("GET", "/api/v1/memories?limit=1").json["count"] == 1)
     }
 
-    @Test func `a state that nobody reads gives way to another, and to a write-ahead file that grows`() async throws {
+    @Test func `a large answer waits for the place of one that nobody reads`() async throws {
         var options = StoreOptions()
-        (options.pinnedReadsMax, options.pinnedWALBytesMax) = (1, 1)
+        options.pinnedReadsMax = 1
         let (contract, _) = try await Self.filled(options)
         let first = await contract.send("GET", Self.list)
-        var second = first
-        try await waitUntil("the place is free") {
-            second = await contract.send("GET", Self.list)
-            return second.status == 200
-        }
+        #expect(try await Self.collected(contract.send("GET", Self.list))["count"] == 40)
         await #expect(throws: OperationError.self) { try await Self.collected(first) }
-        #expect(try await Self.collected(second)["count"] == 40)
-        _ = try await Self.add(40, contract)
-        await #expect(throws: OperationError.self) { try await Self.collected(second) }
+    }
+
+    @Test func `a growing write-ahead file first holds back new answers, and then ends those that keep it`()
+        async throws
+    {
+        var options = StoreOptions()
+        options.pinnedWALBytesMax = 4 << 20
+        let (contract, _) = try await Self.filled(options)
+        let store = contract.service.store
+        func pin() throws -> PinnedRead? { try store.read { (reader) throws(StoreError) in try reader.pin() } }
+        var number = Self.count
+        func write() async throws {
+            number += 1
+            _ = try store.checkpoint()
+            _ = try await Self.add(number, contract)
+        }
+        try await write()
+        let stalled = try #require(try pin())
+        while try pin() != nil, number < 200 { try await write() }
+        #expect(try stalled.read { (reader) throws(StoreError) in try reader.count() } == 41)
+        for _ in 0..<50 { try await write() }
+        #expect(throws: StoreError.self) { try stalled.read { _ in } }
+        let later = await contract.send("GET", Self.list)
+        try await write()
+        #expect(try await Self.collected(later)["count"] == 40)
     }
 }
