@@ -1,6 +1,6 @@
 /// Keeps the nodes' clocks compared: the leader asks, every voter answers, apply finds what a majority agrees on.
 ///
-/// Owns: when it is asked. Must never: answer with a clock that this node does not believe.
+/// A node that doubts its own clock gives no answer, so that it cannot make a majority for a wrong time.
 import Logging
 import NIOCore
 import Raft

@@ -1,7 +1,7 @@
 /// The wall clock of this node, corrected by what the nodes of its cluster agree on.
 ///
-/// Owns: the correction, and the suspicion against a clock that leaps. Must never: take a time that was agreed on before
-/// this process began for the present one.
+/// A clock that leaps is not believed for a while. A time that was agreed on before this process began is only a lower
+/// bound, because nobody knows how long the node was off.
 import Raft
 import StateMachine
 import Synchronization
