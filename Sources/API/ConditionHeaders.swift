@@ -1,7 +1,8 @@
 import Forms
 /// The headers by which a caller asks for more than the compatible surface: idempotency, conditions, consistency.
 ///
-/// Owns: their syntax and their errors, which always name the header. Must never: ignore a value it cannot read.
+/// A value that cannot be read is an error that names the header. Ignoring it would drop a guarantee that the caller
+/// asked for.
 import HTTP
 import Operations
 

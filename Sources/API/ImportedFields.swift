@@ -1,7 +1,7 @@
 /// Rows of files that people and their tools have written again: numbers with a point or in quotes, a tier in capitals.
 ///
-/// Owns: which spellings of a value are that value. What requests send is held to the strictness of the contract. Must
-/// never: take in a value that could be another.
+/// Another spelling of a value is accepted only if it cannot mean a different value. Requests get no such leniency:
+/// they are held to the strictness of the contract.
 import JSON
 import Operations
 

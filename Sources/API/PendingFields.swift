@@ -1,8 +1,8 @@
 import Forms
 /// A pending action as v0.6.3 sends it, and the command that carries it out once it is approved.
 ///
-/// Owns: the translation of the payload. Must never: take in an action that could not be carried out here: an approval
-/// would fail long after its sender is gone.
+/// An action that could not be carried out here is refused on arrival. Otherwise its approval would fail long after its
+/// sender is gone.
 import JSON
 import Operations
 

@@ -1,7 +1,7 @@
 /// Finds the route of a method and path.
 ///
-/// Owns: matching. A static path beats a parameter, a trailing slash is another path, parameters are single non-empty
-/// segments and the only part that is percent-decoded, `HEAD` works wherever `GET` does. Must never: answer itself.
+/// A static path beats a parameter, and a trailing slash makes another path. Parameters are single non-empty segments,
+/// and only they are percent-decoded. `HEAD` works wherever `GET` does. The router leaves answering to its caller.
 import Forms
 
 struct Router: Sendable {

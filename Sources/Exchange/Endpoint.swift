@@ -1,6 +1,6 @@
 /// Where a node listens for HTTP.
 ///
-/// Owns: reading an endpoint from text, with an error that says what is wrong. Must never: resolve names or connect.
+/// Reading an endpoint from text neither resolves names nor connects. If the text is invalid, the error says why.
 
 public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
     /// Name, IPv4 address, or IPv6 address without brackets.

@@ -1,7 +1,7 @@
 /// The client's end of one HTTP/1.1 connection: one request on the wire, the others wait in order.
 ///
-/// Owns: pairing answers with requests, and failing all of them when the connection ends. Must never: leave a request
-/// without an answer or a failure, or be touched off its event loop.
+/// Every request gets its answer or a failure: when the connection ends, all that remain fail. The handler may only be
+/// used on its event loop.
 import NIOCore
 import TLS
 

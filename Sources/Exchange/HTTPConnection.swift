@@ -1,6 +1,6 @@
 /// One keep-alive HTTP/1.1 connection to one node.
 ///
-/// Owns: the channel. Must never: retry or choose endpoints; that is `MemoryClient`.
+/// Retrying and choosing endpoints are left to `MemoryClient`.
 import NIOCore
 import NIOPosix
 import TLS

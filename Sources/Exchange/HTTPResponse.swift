@@ -1,6 +1,6 @@
 /// A response as it came: status, head bytes and body, without copies.
 ///
-/// Owns: looking into those bytes. Must never: parse headers nobody asks for; the load generator pays for every one.
+/// A header is parsed only when somebody asks for it, because the load generator pays for every one.
 import NIOCore
 
 public struct HTTPResponse: Sendable {

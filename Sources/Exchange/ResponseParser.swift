@@ -1,7 +1,6 @@
 /// Cuts HTTP/1.1 responses out of a byte stream (RFC 9112 §4, §6, §7).
 ///
-/// Owns: framing, the three headers it depends on, and the bounds. Must never: keep more than one response, or read a
-/// header it does not need.
+/// The parser holds at most one response, of bounded size, and reads only the headers that framing depends on.
 import NIOCore
 
 struct ResponseParser {

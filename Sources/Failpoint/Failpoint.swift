@@ -1,8 +1,7 @@
 /// Named points at which a node of a test build can be told to die, as by `kill -9`.
 ///
-/// Owns: the list of points, and the one that is armed. Without the build flag `MUTANTS` reaching a point does nothing and
-/// costs nothing; no release has the flag. Must never: do anything at a point that is not armed, or anything but dying at
-/// the one that is.
+/// The process dies at the one point that is armed and does nothing at the others. Without the build flag `MUTANTS`,
+/// which no release has, reaching a point does nothing and costs nothing.
 
 #if MUTANTS
 #if canImport(Glibc)

@@ -1,7 +1,7 @@
 import Service
 /// A cluster that is one peer among stores of v0.6.3: its writes are answered when enough of them have them.
 ///
-/// Owns: the waiting. Everything else is the cluster's own. Must never: come between a write and the log.
+/// This wrapper adds only the waiting. It never comes between a write and the log.
 import StateMachine
 
 struct FederatedService<Base: MemoryService>: MemoryService {

@@ -1,7 +1,8 @@
-/// The stores of v0.6.3 beside this one: the leader of the cluster tells them and reads them, every node waits for them.
+/// The stores of v0.6.3 beside this one: the leader of the cluster tells them and reads them, every node waits for
+/// them.
 ///
-/// Owns: what runs for each peer, and that it runs only while this node leads. Must never: count as a peer what another node
-/// of this cluster is.
+/// The tasks for each peer run only while this node leads. Another node of this cluster must never count as a peer,
+/// because it is not another store.
 import Exchange
 import JSON
 import Logging

@@ -1,6 +1,6 @@
 /// What `mneme serve` was told about the stores of v0.6.3 beside it.
 ///
-/// Owns: the defaults and the rules between them. Must never: be read by anything that applies commands.
+/// These options are local to a node, so code that applies commands must never read them.
 import Operations
 
 public struct FederationOptions: Sendable {

@@ -1,8 +1,8 @@
 /// Reads what a peer changed, as v0.6.3 nodes read each other: pages of rows by the time of their last change.
 ///
-/// Owns: how far it has been read. v0.6.3 can end a page among rows of one time and never shows the rest to whoever asks for
-/// what is later, and one clock that ran ahead hides all that follows; so the last time of a full page is asked for again,
-/// and the newest minutes always. Must never: believe a peer's row over a deletion here; apply sees to that.
+/// v0.6.3 can end a page among rows of one time, and never shows the rest to whoever asks for what is later. Also, one
+/// clock that ran ahead hides all that follows. So the last time of a full page is asked for again, and the newest
+/// minutes always are. Apply sees to it that a peer's row does not override a deletion here.
 import Exchange
 import Forms
 import JSON

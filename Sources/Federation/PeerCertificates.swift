@@ -1,6 +1,6 @@
 /// The files with which this node shows itself to `https` peers and recognises them.
 ///
-/// Owns: the messages of v0.6.3 for files that do not do. Must never: turn verification off.
+/// Unusable files are reported with the messages of v0.6.3. Verification is never turned off.
 import TLS
 
 public struct PeerCertificates: Sendable {

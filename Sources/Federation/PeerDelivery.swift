@@ -1,7 +1,7 @@
 /// Brings items to one peer, and finds out what it made of them.
 ///
-/// Owns: the form of a push, and the search for the item that a peer will not take. Must never: stop behind such an item,
-/// or call a peer's own trouble an item's fault.
+/// If the peer will not take an item of a push, that item is singled out so that it does not block those behind it. A
+/// peer's own trouble must never be blamed on an item.
 import Exchange
 import JSON
 import StateMachine

@@ -1,7 +1,7 @@
 /// What the leader's sender found out about the peers, on its way into the log.
 ///
-/// Owns: what has not been proposed yet, merged for each peer, and that one proposal is under way at a time: so a busy
-/// sender costs the log one entry for each round trip. Must never: hold up the sender.
+/// One proposal is under way at a time, and notes that come meanwhile are merged for each peer. So a busy sender costs
+/// the log one entry for each round trip, and is never held up.
 import Logging
 import NIOCore
 import Raft

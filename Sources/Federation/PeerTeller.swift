@@ -1,8 +1,8 @@
-/// Tells one peer every change, in the order of the log, for as long as this node leads. A copy of the whole store goes on
-/// beside that, by turns with what is new, so that new writes do not wait for it.
+/// Tells one peer every change, in the order of the log, for as long as this node leads. A copy of the whole store goes
+/// on beside that, by turns with what is new, so that new writes do not wait for it.
 ///
-/// Owns: how far the peer is, and the pauses while it cannot be reached. Must never: give a peer up, pass over a change, or
-/// wait out a pause while a write waits for the peer.
+/// The teller never gives a peer up or skips a change. It pauses while the peer cannot be reached, but cuts the pause
+/// short when a write waits for that peer.
 import Logging
 import Raft
 import Service

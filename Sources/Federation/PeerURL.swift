@@ -1,6 +1,6 @@
 /// Base address of another store, as `--quorum-peers` names it.
 ///
-/// Owns: reading it. Must never: look a name up.
+/// The address is only parsed here; its name is not looked up.
 import Exchange
 import Operations
 

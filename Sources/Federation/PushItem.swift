@@ -1,7 +1,7 @@
 /// One thing that a peer is told, as the element of a list of `POST /sync/push`.
 ///
-/// Owns: the lists, the order in which they are told, and the form of each element. Must never: tell a v0.6.3 peer what it
-/// would refuse for its form alone: it skips such a row without a word.
+/// This file defines the lists, their order and the form of their elements. The form must be one that v0.6.3 accepts,
+/// because such a peer silently skips a malformed row.
 import Intake
 import JSON
 import Operations

@@ -1,8 +1,9 @@
 import Service
 /// Holds back the answer to a write until enough other stores have it.
 ///
-/// Owns: the count of v0.6.3, this store included, and its reasons. Must never: hold back a write longer than the deadline,
-/// or say that a write did not happen: it is committed here whatever the peers do.
+/// Stores are counted as in v0.6.3, this one included, and a missed quorum is reported in the words of v0.6.3. The wait
+/// ends by the deadline. The write is committed here whatever the peers do, so the answer must never say that it did
+/// not happen.
 import StateMachine
 
 struct QuorumGate: Sendable {

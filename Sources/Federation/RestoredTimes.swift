@@ -1,8 +1,8 @@
 /// Memories that a peer was told to restore, and when.
 ///
-/// v0.6.3 gives a restored row the time at which it hears of it, and passes over whatever is older: also what was changed
-/// here while the news was under way, which would then be undone everywhere. So that is told with a later time.
-/// Owns: these times, for as long as this node leads. Must never: change anything but what is told.
+/// v0.6.3 gives a restored row the time at which it hears of it, and passes over whatever is older: also what was
+/// changed here while the news was under way, which would then be undone everywhere. So that is told with a later time.
+/// The times are kept for as long as this node leads, and affect only what the peer is told.
 import JSON
 import StateMachine
 import Synchronization

@@ -1,10 +1,10 @@
 /// Whether what was named as a peer is a node of this very cluster.
 ///
-/// v0.6.3 names all its nodes as peers, and whoever comes from there does the same here. A member would acknowledge what no
-/// other store has. Nobody can tell by the address; but a push takes an entry of the log, and only nodes of one cluster have
-/// the same digest at its index.
+/// v0.6.3 names all its nodes as peers, and whoever comes from there does the same here. A member would acknowledge
+/// what no other store has. Nobody can tell by the address; but a push takes an entry of the log, and only nodes of one
+/// cluster have the same digest at its index.
 ///
-/// Owns: the comparison, once for each peer and leadership. Must never: take another store for a sibling.
+/// The digests are compared once for each peer and leadership. Another store must never be taken for a sibling.
 import Exchange
 import JSON
 import Service

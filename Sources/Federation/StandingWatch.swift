@@ -1,7 +1,7 @@
 /// Lets tasks wait for what is known of the peers: that one has something, or that there is something new to tell.
 ///
-/// Owns: the waiters. It learns from what is applied and, on the leader, from the sender itself, a commit earlier. Must
-/// never: leave a waiter behind that was cancelled or timed out.
+/// The watch learns from what is applied and, on the leader, a commit earlier from the sender itself. A waiter that is
+/// cancelled or times out is always removed.
 import NIOCore
 import StateMachine
 import Synchronization

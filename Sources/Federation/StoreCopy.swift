@@ -1,8 +1,8 @@
 /// Telling a peer the whole store: one that is new, or was away so long that changes it lacks are no longer kept.
 ///
-/// Owns: the stages and the text that says where a copy stands, so that another leader goes on there. A new peer is told
-/// only what can be merged; one that was known is also told what was deleted and archived since. Must never: tell what
-/// changed since it began; the stream does that beside it.
+/// A copy goes in stages, and its position is kept as text so that another leader can go on there. A new peer is told
+/// only what can be merged; a known one is also told what was deleted and archived since. Changes made after the copy
+/// began are left to the stream, which runs beside it.
 import StateMachine
 
 struct StoreCopy: Hashable, Sendable {

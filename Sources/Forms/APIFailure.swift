@@ -1,8 +1,8 @@
 import HTTP
 /// An answer that ends a request early, and every way there is to make one.
 ///
-/// Owns: the error envelope `{"error": text}`, the plain-text failures of extraction, and the mapping of service
-/// errors to statuses. Must never: put internals (SQL, file names) into an answer; those go to the log.
+/// Errors go into the envelope `{"error": text}`, except failures of extraction, which are plain text. Service errors
+/// get their statuses here. Internals such as SQL and file names go to the log, never into an answer.
 import JSON
 import Operations
 

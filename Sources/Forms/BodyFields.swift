@@ -1,9 +1,8 @@
 import HTTP
 /// A JSON body, read field by field with the strictness of the contract.
 ///
-/// Owns: the failures of extraction (415, 413, 400, 422, all plain text) and how a field's path is named in them.
-/// Unknown fields are ignored, and null is as if absent. Must never: coerce one type into another, except an integer
-/// into a float.
+/// Failures of extraction (415, 413, 400, 422) are plain text, and name a field by its path. Unknown fields are
+/// ignored, and null counts as absent. No type is coerced into another, except an integer into a float.
 import JSON
 import Operations
 

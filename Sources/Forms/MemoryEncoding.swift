@@ -1,7 +1,7 @@
 /// The wire shape of a memory.
 ///
-/// Owns: the order (bytewise by key) and which fields are left out. Must never: build a JSON tree, as this is on the
-/// path of every read.
+/// Fields are written in bytewise order of their keys. No JSON tree is built, because this is on the path of every
+/// read.
 import JSON
 import Operations
 

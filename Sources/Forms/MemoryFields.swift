@@ -1,6 +1,7 @@
 /// A whole memory as a caller sends it: import and sync.
 ///
-/// Owns: which fields are required. Must never: make up a text, an id or a time.
+/// A required field that is missing is an error. Even where defaults are filled in, a title, content, id or time is
+/// never made up.
 import JSON
 import Operations
 

@@ -1,7 +1,7 @@
 /// The query string of a request, read field by field.
 ///
-/// Owns: decoding and the failures the contract gives them (plain text, 400, naming the key). Unknown keys are ignored;
-/// a known key that occurs twice is refused. Must never: treat an empty text as absent.
+/// As the contract says, a failure is a plain-text 400 that names the key. Unknown keys are ignored, and a known key
+/// that occurs twice is refused. An empty text does not count as absent.
 import Operations
 
 public struct QueryParameters: Sendable {

@@ -1,6 +1,6 @@
 /// How each peer answers, for people: status, metrics and the log.
 ///
-/// Owns: counts since this node started. Must never: decide anything.
+/// The counts begin when this node starts. They are only reported, and no decision may rest on them.
 import Synchronization
 
 public final class PeerHealth: Sendable {

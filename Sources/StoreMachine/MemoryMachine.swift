@@ -3,7 +3,7 @@ import StateMachine
 
 /// Shows the memory store to consensus: positions, commands and snapshot bytes in Raft's words.
 ///
-/// Owns: nothing but the translation. Must never: interpret a command or decide anything.
+/// This adapter only translates. It never interprets a command or decides anything.
 public final class MemoryMachine: ReplicatedStateMachine {
     public let store: MemoryStore
 

@@ -4,8 +4,8 @@ import Synchronization
 
 /// Looks names up, on threads of its own: the system's resolver blocks for as long as it likes.
 ///
-/// Owns: the threads, and how much may wait for them. Must never: hold two threads for one name, let lookups wait without
-/// bound, or keep a node that stops waiting for one.
+/// One name never takes more than one thread, and there is a bound on waiting lookups. A node that stops does not wait
+/// for a lookup.
 public final class ResolverPool: Sendable {
     /// Addresses of a name, 4 or 16 bytes each. Blocks.
     typealias Lookup = @Sendable (String) throws -> [[UInt8]]

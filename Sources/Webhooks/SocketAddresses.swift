@@ -1,7 +1,6 @@
 /// The addresses that a name stands for.
 ///
-/// Owns: the call of the system's resolver. Must never: be called on an event loop, or on a thread that serves anything
-/// else: it blocks.
+/// The system's resolver blocks, so it must not be called on an event loop or on a thread that serves anything else.
 #if canImport(Glibc)
 import Glibc
 #elseif canImport(Musl)

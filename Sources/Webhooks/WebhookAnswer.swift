@@ -1,6 +1,6 @@
 /// What a subscriber made of a delivery.
 ///
-/// Owns: which answers are final. Must never: call a subscriber's own trouble a refusal.
+/// A refusal is final, so a subscriber's own trouble must never be taken for one.
 enum WebhookAnswer: Hashable, Sendable {
     case taken
     /// It will never take this one.

@@ -6,10 +6,10 @@ import StateMachine
 
 /// Tells subscribers what was stored: the leader sends, and proposes how far each has been told.
 ///
-/// Owns: when the stream of changes is looked at, and what runs meanwhile. How far a subscriber is stands in the log, so a
-/// new leader goes on where the old one stopped; one that sent and could not say so sends again, under the same delivery
-/// number. Must never: begin to send while another leads, send again because the log cannot be told, or let one subscriber
-/// hold up the others.
+/// Each subscriber's position stands in the log, so a new leader goes on where the old one stopped. What the old one
+/// sent but could not record is sent again, under the same delivery number. A node never begins to send while another
+/// leads, and does not repeat a delivery merely because the log cannot be told. One subscriber must not hold up the
+/// others.
 public final class WebhookDispatcher: Sendable {
     /// How a message gets to its subscriber. Returns soon after its task was cancelled.
     typealias Send = @Sendable (WebhookMessage, String) async -> WebhookAnswer

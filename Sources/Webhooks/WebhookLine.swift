@@ -16,9 +16,9 @@ struct WebhookItem: Hashable, Sendable {
 
 /// What one subscription is still to be told, in order, and what the log has to hear of it.
 ///
-/// Owns: the policy. One delivery at a time. What the subscriber refuses is parked. While it fails, the pauses grow; an
-/// event is at fault itself only if one behind it is taken and it fails once more after that: then it is parked too. Must
-/// never: give up an event because its subscriber is away, or do anything itself: time and chance come in as input.
+/// One delivery is under way at a time, and what the subscriber refuses is parked. While the subscriber fails, the
+/// pauses grow, but no event is given up because it is away. An event is itself at fault, and parked too, only if one
+/// behind it is taken and it fails once more after that. This type only decides: time and chance come in as input.
 struct WebhookLine: Sendable {
     /// After so many tries the event behind is tried in between.
     static let triesMax = 6

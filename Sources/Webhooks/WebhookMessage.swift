@@ -1,7 +1,7 @@
 /// What a subscriber is sent, and how it is signed.
 ///
-/// Owns: the bytes of body and headers, as v0.6.3 has them, and the signature (HMAC, RFC 2104, over SHA-256). Must never:
-/// send the same body with keys in another order: receivers sign what they got, not what it means.
+/// Body and headers have the bytes of v0.6.3, and the signature is an HMAC (RFC 2104) over SHA-256. The order of the
+/// body's keys must never change, because receivers sign the bytes that they got.
 import JSON
 import StateMachine
 

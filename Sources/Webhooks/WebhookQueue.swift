@@ -2,8 +2,9 @@ import StateMachine
 
 /// Which subscriptions have their turn.
 ///
-/// Owns: the places, and how far the stream of changes was read for each subscription. Must never: let subscribers that fail
-/// take every place, hand out an event that has ended, whether or not the log was told yet, or do anything itself.
+/// The queue shares out the places so that failing subscribers cannot take them all, and tracks how far the stream of
+/// changes was read for each subscription. It never hands out an event that has ended, even if the log has not been
+/// told yet. It only decides, and leaves acting to its caller.
 struct WebhookQueue: Sendable {
     /// Under way at once, and of those to subscribers whose last attempt failed.
     static let runningMax = 32

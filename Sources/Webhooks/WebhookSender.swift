@@ -5,8 +5,8 @@ import TLS
 
 /// One attempt to deliver: resolve, connect, send, read the status, close.
 ///
-/// Owns: the connection, and the deadline of all of it together. Must never: follow a redirect, read more than the head of
-/// an answer, or go on beyond the deadline or its task's cancellation.
+/// One deadline covers all the steps, and cancelling the task ends them too. The sender follows no redirect and reads
+/// only the head of an answer.
 struct WebhookSender: Sendable {
     static let timeout = TimeAmount.seconds(10)
 

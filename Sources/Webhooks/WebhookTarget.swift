@@ -4,8 +4,8 @@ import Operations
 
 /// Where a webhook goes: the parts of its address, and the machine that its name stands for.
 ///
-/// Owns: that the address which was checked is the one that is connected to, so that a name cannot stand for another machine
-/// a moment later. Must never: look a name up, or let through what `WebhookURL` refuses.
+/// The connection goes to the very address that was checked, so that a name cannot stand for another machine a moment
+/// later. This code looks up no names, and lets nothing through that `WebhookURL` refuses.
 struct WebhookTarget: Sendable {
     var host: String
     var port: Int

@@ -1,6 +1,6 @@
 /// In a test build, the point at which this process is to die: `MNEME_FAILPOINT=install.switched`.
 ///
-/// Owns: reading that variable. Without the build flag `MUTANTS` there is nothing here, and the variable means nothing.
+/// Without the build flag `MUTANTS` there is nothing here, and the variable has no effect.
 #if MUTANTS
 import Failpoint
 import Foundation

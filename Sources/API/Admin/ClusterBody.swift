@@ -2,8 +2,8 @@ import Forms
 import HTTP
 /// A body of `/cluster/v1`, read field by field.
 ///
-/// Owns: the limits of these fields and their errors: 400 with the field's name, what it may be and what it is. A field
-/// that nobody knows is refused: a change of membership with a misspelt word must not be taken for a smaller one.
+/// A field outside its limits gets a 400 that gives its name, what it may be and what it is. Unknown fields are
+/// refused, because a change of membership with a misspelt word must not be taken for a smaller one.
 import JSON
 import Operations
 

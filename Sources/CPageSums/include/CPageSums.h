@@ -1,19 +1,22 @@
 // A file system for SQLite that notices when the disk has changed a page of the database since it was written.
 //
-// It stands in front of SQLite's own and passes every call on. For files named `state.db` it keeps a CRC32C of each page, and
-// compares it whenever the page is read again; beside the database stands `state.db-sums` with all of them, for the next start.
+// It stands in front of SQLite's own and passes every call on. For files named `state.db` it keeps a CRC32C of each
+// page, and compares it whenever the page is read again; beside the database stands `state.db-sums` with all of them,
+// for the next start.
 //
 // ## Why no false alarm is possible
 //
-// Only a checkpoint writes to the database file. Until it is complete and synced, every page that it wrote is also in the
-// write-ahead file, where SQLite looks first. So a sum only matters for pages that no later frame covers, and for those:
-// 1. the sums are made durable before the sync of the database returns, and only after that may SQLite begin the write-ahead
-//    file anew;
-// 2. a file of sums that does not belong to the database as it lies there (other size or time of change, or a damaged file
-//    of sums) counts for nothing: pages are then taken as they are when they are first read. That is so after a crash in
-//    the middle of a checkpoint, after a power cut, for copied directories, and when an older build has written.
+// Only a checkpoint writes to the database file. Until it is complete and synced, every page that it wrote is also in
+// the write-ahead file, where SQLite looks first. So a sum only matters for pages that no later frame covers, and for
+// those:
+// 1. the sums are made durable before the sync of the database returns, and only after that may SQLite begin the
+//    write-ahead file anew;
+// 2. a file of sums that does not belong to the database as it lies there (other size or time of change, or a damaged
+//    file of sums) counts for nothing: pages are then taken as they are when they are first read. That is so after a
+//    crash in the middle of a checkpoint, after a power cut, for copied directories, and when an older build has
+//    written.
 //
-// Owns: the sums. Must never: change what is read or written.
+// This layer only checks pages; it never changes what is read or written.
 #pragma once
 
 #ifdef __cplusplus

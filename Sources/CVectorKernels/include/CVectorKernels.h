@@ -1,8 +1,8 @@
 // Inner loops of the vector index that Swift cannot reach: integer and float dot products with the widest instructions
 // of the CPU at hand, prefetching, and atomic access to plain memory.
 //
-// Owns: the arithmetic. Must never: give another sum on another CPU. Integer sums are exact; float sums are made of the
-// same additions in the same order by every kernel, so that replicas on different machines rank alike.
+// Every CPU must give the same sum, so that replicas on different machines rank alike. Integer sums are exact, and
+// every kernel makes float sums of the same additions in the same order.
 #pragma once
 #include <stddef.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /// Checks of what is not a memory alone: links, agents, merges, whole rows.
 ///
-/// Owns: limits and messages, as `Validation` does. Must never: change a value.
+/// Like the rest of `Validation`, these checks accept or refuse a value and never change it.
 import JSON
 import StateMachine
 

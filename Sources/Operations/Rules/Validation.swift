@@ -1,7 +1,7 @@
 /// What a memory's fields may hold, with the error texts of the contract.
 ///
-/// Owns: limits and messages. Titles are measured without the blanks around them and stored with them. Must never: change
-/// a value, or know where it came from.
+/// The checks never change a value and do not depend on where it came from. So a title is measured without the blanks
+/// around it, but stored with them.
 import JSON
 import StateMachine
 

@@ -1,7 +1,7 @@
 /// Has the log know where a member is now that came back at another address.
 ///
-/// Whoever it dials finds out by itself. Two nodes that moved at the same time, and those that join later, learn it from the
-/// configuration. Owns: when that is asked for. Must never: believe an address at which nobody has answered.
+/// Whoever it dials finds out by itself. Two nodes that moved at the same time, and those that join later, learn it
+/// from the configuration. A new address is believed only after somebody has answered there.
 import Logging
 import Raft
 import RaftTCP

@@ -3,8 +3,7 @@ import StateMachine
 
 /// Copies a tree of files by what it says: not whose it is, and what its links lead to instead of the links.
 ///
-/// Owns: the reading and the writing. Must never: leave a link in the copy, by which whoever uses the copy would write into
-/// the original.
+/// The copy must hold no link, because whoever uses the copy would write through it into the original.
 enum ContentCopy {
     private struct Identity: Hashable {
         var device: UInt64

@@ -4,8 +4,8 @@ import Raft
 /// The directory of one node: `log/` for consensus, with `members` (how it came to its cluster) in it, and `store/` for
 /// the database.
 ///
-/// Owns: its layout and the check that it belongs to this node and cluster. Must never: change what it finds, except the
-/// addresses of founders while nothing is replicated yet.
+/// The directory is checked to belong to this node and cluster. What is found there is left unchanged, except that the
+/// addresses of founders may change while nothing is replicated yet.
 struct DataDirectory {
     var storePath: String
     var logDisk: PosixDisk

@@ -4,7 +4,7 @@ import StateMachine
 /// How many files and sockets this process may have open, and how they are shared out.
 ///
 /// A node that cannot open a file when it needs one must stop, so clients may never use up what log, database and the
-/// other nodes need. Owns: the reserve. Must never: lower a limit.
+/// other nodes need. A reserve is set aside for those, and the limit of the process is never lowered.
 enum DescriptorLimit {
     /// For log segments, database connections, snapshots, other nodes and event loops.
     static let reserve = 192

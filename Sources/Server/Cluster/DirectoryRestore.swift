@@ -6,8 +6,8 @@ import StoreMachine
 
 /// Founds a new cluster of one node from the data directory, or a copy of it, of a node of any cluster.
 ///
-/// Owns: the order of the steps, and what is said of a source that cannot be used. Must never: change the source, write over
-/// a directory that holds something, or give the new cluster a name that another one has.
+/// A restore never changes the source or writes over a directory that holds something. The new cluster gets a name of
+/// its own, so that it cannot be taken for another.
 public struct DirectoryRestore {
     public var source: String
     public var target: String

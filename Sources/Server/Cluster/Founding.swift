@@ -4,8 +4,9 @@ import StateMachine
 
 /// How a data directory came to its cluster: as one of its founders, or by being added to it later.
 ///
-/// Owns: the file `members`. It is what a node starts from before it knows a replicated configuration; afterwards only its
-/// own address in it counts. Must never: follow later changes; the log does (catalogue bug 30: two sources of membership).
+/// A node starts from the file `members` until it knows a replicated configuration; afterwards only its own address in
+/// the file counts. Later changes are recorded in the log alone, so that membership does not have two sources
+/// (catalogue bug 30).
 public struct Founding: Hashable, Sendable {
     public struct Member: Hashable, Sendable {
         public var id: UInt64

@@ -3,10 +3,10 @@ import Raft
 import Service
 import StateMachine
 
-/// What the cluster does by itself: expired memories are collected, old archives purged. The leader proposes it, like any
-/// other writer, so that every node removes the same rows at the same index.
+/// What the cluster does by itself: expired memories are collected, old archives purged. The leader proposes it, like
+/// any other writer, so that every node removes the same rows at the same index.
 ///
-/// Owns: when. Must never: remove anything on a node by itself, or propose a command that is slow to apply.
+/// A node never removes anything on its own, and each proposed command must be quick to apply.
 struct Housekeeping: Sendable {
     struct Options: Sendable {
         /// Pause between two looks.

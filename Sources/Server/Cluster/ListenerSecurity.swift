@@ -3,8 +3,8 @@ import TLS
 
 /// With what the HTTP listener proves who it is, and whom it lets in: the files that the command line names.
 ///
-/// Owns: the rules between these flags. Must never: read a file before the node starts, or keep a key longer than it takes
-/// to hand it to OpenSSL.
+/// The flags are checked against each other, but no file is read before the node starts. A key is kept only as long as
+/// it takes to hand it to OpenSSL.
 public struct ListenerSecurity: Sendable, Equatable {
     public var certificateFile: String
     public var keyFile: String

@@ -4,8 +4,8 @@ import StateMachine
 
 /// Joins log and store: the one place where a command of the store becomes a proposal of consensus.
 ///
-/// Owns: the answers to `MemoryService`. Must never: answer a write before this node applied it, or retry a write whose
-/// outcome is unknown (catalogue bug 70); only what was refused before any append is tried again.
+/// This `MemoryService` answers a write only after this node has applied it. It retries only what was refused before
+/// any append, because a write whose outcome is unknown could take effect twice (catalogue bug 70).
 final class MemoryCluster: MemoryService {
     private let node: RaftNode
     private let store: MemoryStore

@@ -19,7 +19,7 @@ public enum NodeEnd: Hashable, Sendable {
 
 /// The first reason to stop that comes from inside the node.
 ///
-/// Owns: that reason. Must never: lose one that came before anybody asked for it.
+/// The reason is kept, so that it is not lost if it comes before anybody asks for it.
 final class EndSignal: Sendable {
     private struct State {
         var end: NodeEnd?

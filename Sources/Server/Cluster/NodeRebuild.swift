@@ -3,7 +3,8 @@ import StateMachine
 
 /// Puts a damaged data directory aside and founds an empty one for a node that the cluster took in as its replacement.
 ///
-/// Owns: the order: set aside, found, write down how it came to the cluster. Must never: delete what was there.
+/// The old directory is set aside first and never deleted. Then the new one is founded, and last it is written down how
+/// it came to the cluster.
 public enum NodeRebuild {
     public struct Outcome: Hashable, Sendable {
         /// Where the old directory is now; nil when an earlier call had put it aside already.

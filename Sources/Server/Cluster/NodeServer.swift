@@ -13,8 +13,8 @@ import TLS
 
 /// One running node: opens its directory, joins log, store, network and HTTP, and stops them in order.
 ///
-/// Owns: the lifetimes. Order of start: store, log, consensus, peers, clients; of stop: the reverse. Must never: serve a
-/// client before the log was recovered, or go on after the log or the state machine failed.
+/// The parts start in the order store, log, consensus, peers, clients, and stop in reverse. The node serves no client
+/// before the log is recovered, and stops if the log or the state machine fails.
 public final class NodeServer: Sendable {
     /// How long running requests may keep a node that was told to stop.
     private static let stopGrace = Duration.seconds(5)

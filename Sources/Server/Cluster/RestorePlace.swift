@@ -1,11 +1,11 @@
 import Foundation
 import StateMachine
 
-/// Where `mneme restore` builds a data directory until it is whole: in the target when that exists, which may be a mount
-/// point or all that one may write to, else in a directory beside it that is renamed.
+/// Where `mneme restore` builds a data directory until it is whole: in the target when that exists, which may be a
+/// mount point or all that one may write to, else in a directory beside it that is renamed.
 ///
-/// Owns: the directory that it works in, a lock on it, and the steps that make the result valid. Must never: remove what no
-/// restore made. A directory with a `log/` may be a node's.
+/// The restore holds a lock on the directory that it works in. It removes only what a restore made, because a directory
+/// with a `log/` may be a node's.
 final class RestorePlace {
     /// While it is there and no log beside it, the restore is under way or was cut short.
     private static let workName = "restoring"

@@ -1,8 +1,8 @@
 /// Carries the migration of stored rows to its end: the leader proposes its steps, like any other writer, one after the
 /// other.
 ///
-/// Owns: the pace. Half of the time is left to everybody else, and no step takes longer than a slow write. Must never: know
-/// what a step does; a new leader goes on where the log is.
+/// The migrator only sets the pace: half of the time is left to everybody else, and no step takes longer than a slow
+/// write. It need not know what a step does, and a new leader goes on where the log is.
 import Logging
 import Raft
 import Service

@@ -5,8 +5,8 @@ import StateMachine
 
 /// Everything `mneme serve` was told, checked before anything is opened.
 ///
-/// Owns: the rules between the flags, and between them and what a directory was founded with. Must never: write to the
-/// disk or touch the network.
+/// The flags are checked against each other and against what the directory was founded with. The checks neither write
+/// to the disk nor touch the network.
 public struct ServeConfiguration: Sendable {
     public var dataDirectory: String
     public var host: String

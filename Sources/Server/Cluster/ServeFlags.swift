@@ -3,7 +3,7 @@ import RaftTCP
 
 /// What the command line of `mneme serve` says about who this node is; nil where it says nothing.
 ///
-/// Owns: the rules of each flag by itself. Must never: know what a directory holds; `ServeConfiguration` compares.
+/// Each flag is checked by itself here. `ServeConfiguration` compares them with what a directory holds.
 public struct ServeFlags: Sendable {
     public static let clusterNameDefault = "mneme"
     static let clusterNameBytesMax = 64

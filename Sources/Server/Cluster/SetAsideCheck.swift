@@ -3,7 +3,7 @@ import Raft
 
 /// Whether a data directory can be put aside under another name, asked before the cluster takes in a node in its place.
 ///
-/// Owns: the questions. Must never: change anything.
+/// The check changes nothing.
 public enum SetAsideCheck {
     public struct Problem: Error, Sendable, CustomStringConvertible {
         public var description: String

@@ -2,9 +2,9 @@ import Synchronization
 
 /// How old a node's state can be at most: the time since a majority last confirmed that nothing was missing.
 ///
-/// A confirmed read that was asked at a moment proves that the state, once it has applied the read's index, contains all
-/// that was acknowledged before that moment (thesis §6.4). Hearing from a leader proves less: a follower that is far
-/// behind hears from it too. Must never: take a confirmation for later than the moment it was asked for.
+/// A confirmed read that was asked at a moment proves that the state, once it has applied the read's index, contains
+/// all that was acknowledged before that moment (thesis §6.4). Hearing from a leader proves less: a follower that is
+/// far behind hears from it too. So a confirmation counts from the moment it was asked for, never from a later one.
 final class StateAge: Sendable {
     private struct State {
         var asOfNanoseconds: UInt64?

@@ -4,8 +4,8 @@ import Synchronization
 
 /// Gathers the bookkeeping of recalls into few commands: one is under way, the rest waits and goes with the next.
 ///
-/// Owns: the ids not yet proposed. Must never: delay an answer, grow without bound, or retry (a lost touch costs one
-/// access count; a doubled one would be wrong).
+/// The queue is bounded and never delays an answer. It does not retry, because a lost touch costs only one access
+/// count, while a doubled one would be wrong.
 final class TouchQueue: Sendable {
     private struct State {
         var ids: [String] = []

@@ -2,10 +2,10 @@ import Foundation
 import Raft
 import StateMachine
 
-/// Says what is wrong with a copy that cannot be restored, and what else there is. What a node says of the same faults sends
-/// people to its peers, and whoever restores has none.
+/// Says what is wrong with a copy that cannot be restored, and what else there is. What a node says of the same faults
+/// sends people to its peers, and whoever restores has none.
 ///
-/// Owns: the words. Must never: blame the copy for a full disk.
+/// A full disk must not be blamed on the copy.
 enum UnusableCopy {
     static let wayOut = "Use another copy: one of another moment, or of another node"
 

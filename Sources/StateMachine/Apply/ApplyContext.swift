@@ -1,7 +1,7 @@
 /// What a command sees while it is applied: the open transaction, the counters, the digest.
 ///
-/// Owns: the working copy of the counters between BEGIN and COMMIT. Must never: read a clock, draw a random number, or
-/// look at where a batch begins or ends.
+/// The context holds the working copy of the counters between BEGIN and COMMIT. Every replica must reach the same
+/// state, so nothing here may read a clock, draw a random number, or look at where a batch begins or ends.
 
 final class ApplyContext {
     let database: Database

@@ -1,7 +1,8 @@
 /// The stream of changes: a row for everything that a command did, for all who want to know.
 ///
-/// Owns: the table `changes`, its bounds, and the tombstones of deleted memories. Must never: keep a change that its entry
-/// did not make, or remove one without saying so in `changes_removed`: a reader that was passed over has to notice.
+/// The table `changes` is bounded and holds only changes that their entries really made. Every removal from it is noted
+/// in `changes_removed`, so that a reader that was passed over notices. The tombstones of deleted memories are kept
+/// here too.
 
 /// Bounds of the stream; the same on every node, because they decide what is removed.
 enum ChangeLimits {

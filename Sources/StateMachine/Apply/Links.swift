@@ -1,6 +1,6 @@
 /// Links between memories: made, cut, given an end.
 ///
-/// Owns: the table `links`. Must never: link what does not exist, or leave a link to what was removed.
+/// Both ends of a row of `links` must exist, so a memory's links are removed with it.
 
 extension ApplyContext {
     /// - Returns: whether it is new; one that exists stays as it is.

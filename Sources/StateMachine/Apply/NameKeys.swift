@@ -1,8 +1,8 @@
 /// Titles and namespaces that look alike are one name, however their letters are composed.
 ///
-/// Owns: the table `name_keys`, a row for each memory whose name is not typed as it is compared: few or none in most
-/// stores. Names are stored and answered as they were first typed. Must never: merge two memories that were both stored
-/// before, or cost a store of plain names a query.
+/// Names are stored and answered as they were first typed. The table `name_keys` has a row for each memory whose name
+/// is compared in another form. Most stores have few or none, and a store of plain names must not pay a query for it.
+/// Two memories that were both stored before are never merged.
 
 extension ApplyContext {
     /// The memory of this title, or else of one that looks the same.

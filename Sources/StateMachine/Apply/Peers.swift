@@ -1,7 +1,7 @@
 /// How far other stores have been told, and which clocks they showed.
 ///
-/// Owns: the tables `peers`, `parked` and `clocks`. Must never: judge whether a peer took something: the leader's sender
-/// says so.
+/// The tables `peers`, `parked` and `clocks` only record this. Whether a peer took something is for the leader's sender
+/// to say.
 
 extension ApplyContext {
     func isParked(_ change: Int64, of address: String) throws(StoreError) -> Bool {

@@ -1,7 +1,7 @@
 /// The store's own time, as the nodes agree on it.
 ///
-/// Owns: the table `clock`, and how far a command may reach with a time of its own. Must never: let one node's clock move
-/// the store's time once a majority has agreed on one.
+/// The time stands in the table `clock`, and limits how far a command may reach with a time of its own. Once a majority
+/// has agreed on a time, no single node's clock may move it.
 
 extension ApplyContext {
     /// What was proposed with a cut-off this far ahead of the agreed time comes from a wrong clock.

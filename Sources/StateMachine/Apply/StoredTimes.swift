@@ -1,8 +1,8 @@
-/// Times that were stored as somebody wrote them, with an offset or in another spelling: the texts are compared, so such a
-/// row was over too early or too late.
+/// Times that were stored as somebody wrote them, with an offset or in another spelling: the texts are compared, so
+/// such a row was over too early or too late.
 ///
-/// Owns: bringing them into the one form that sorts, after the level rose to 3; from then on none comes in. Must never:
-/// change the instant that a text names, or touch a text that names none.
+/// After the level has risen to 3, they are rewritten in the one form that sorts, and no new ones come in. The instant
+/// that a text names stays the same, and a text that names none is left alone.
 
 extension ApplyContext {
     /// Mends the tables beside the memories, which have few rows. Nothing is recorded as a change: the rows say what they

@@ -1,7 +1,7 @@
 /// Every `Table` is written through these functions.
 ///
-/// Owns: that every change of a row goes into the digest, one statement a row. Must never: change several rows by one
-/// statement (docs/decisions/002-sqlite-c-api.md).
+/// They put every change of a row into the digest. One statement must never change several rows
+/// (docs/decisions/002-sqlite-c-api.md).
 
 extension ApplyContext {
     /// - Parameter values: all columns, the key first.

@@ -1,9 +1,9 @@
 /// What a batch changes in the full-text index, gathered per row and written once, in the order of the rows.
 ///
-/// FTS5 keeps the terms of a transaction in memory and writes them as one segment, but only while rows come in ascending
-/// order: a row below the last one makes it write what it has first. Upserts come in any order, so without this every
-/// one of them would cost a segment of its own, and the merging of it. Owns: the pending texts, which never outlive the
-/// transaction. Must never: influence a row, an outcome or the digest; the index is derived from the rows.
+/// FTS5 keeps the terms of a transaction in memory and writes them as one segment, but only while rows come in
+/// ascending order: a row below the last one makes it write what it has first. Upserts come in any order, so without
+/// this every one of them would cost a segment of its own, and the merging of it. The pending texts never outlive the
+/// transaction. The index is derived from the rows, so nothing here may influence a row, an outcome or the digest.
 struct TextIndexChanges {
     /// Gathered bytes from which on they are written at once: one command may remove any number of rows.
     static let gatheredBytesMax = 16 << 20

@@ -1,7 +1,8 @@
 /// The vectors of rows, and what the in-memory indexes are told of a transaction.
 ///
-/// Owns: the table `vectors`. A row has at most one vector, and that is of the text it holds: a write that changes the text
-/// and brings no vector for it takes the old one away. Must never: compute a vector, or refuse a command for want of one.
+/// A row has at most one vector in the table `vectors`, and that is of the text it holds. So a write that changes the
+/// text and brings no vector takes the old one away. Apply never computes a vector, or refuses a command for want of
+/// one.
 
 /// What changed of a row, for the indexes in memory; told after COMMIT, in order.
 enum RowChange {

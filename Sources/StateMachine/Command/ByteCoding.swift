@@ -1,6 +1,6 @@
 /// Bytes of commands, outcomes and digests: little-endian integers, LEB128 lengths, length-prefixed UTF-8.
 ///
-/// Owns: reading hostile bytes without crashing or allocating more than they hold. Must never: know what a command is.
+/// The bytes may be hostile, so reading them must neither crash nor allocate more than they hold.
 
 /// Bytes that are not a valid encoding.
 public struct CodecError: Error, Hashable, Sendable, CustomStringConvertible {

@@ -1,8 +1,7 @@
 /// Vectors on their way through the log: beside a command that writes texts, or as a command of their own.
 ///
-/// Owns: the shapes and their bytes. A vector is computed by whoever proposes, never by a replica, and belongs to a text,
-/// which it names by a digest: where a row turns out to hold another text, the vector is not taken. Must never: compute
-/// one.
+/// A vector is computed by whoever proposes, never by a replica. It names its text by a digest, so that it is not taken
+/// if the row turns out to hold another text.
 
 /// What a vector is of.
 public struct TextDigest: Hashable, Sendable {

@@ -1,6 +1,6 @@
 /// Who may write, promote and delete in a namespace, and who approves what is queued.
 ///
-/// Owns: the policy object of the contract: its keys, defaults and errors. Must never: decide about a request.
+/// This is the policy object of the contract, with its keys, defaults and errors. Requests are judged elsewhere.
 import JSON
 
 public struct GovernancePolicy: Hashable, Sendable {

@@ -1,7 +1,7 @@
 /// A memory as the JSON object of the contract.
 ///
-/// Owns: the tree form, for payloads that are stored. The answers to reads are written without a tree. Must never:
-/// differ from them.
+/// This tree form is for payloads that are stored. Answers to reads are written without a tree, and the two forms must
+/// agree.
 import JSON
 
 extension Memory {

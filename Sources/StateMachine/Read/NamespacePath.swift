@@ -1,6 +1,6 @@
 /// Namespaces as paths: ancestors and depth.
 ///
-/// Owns: the arithmetic. Must never: normalise; `a//b` stays what the caller said.
+/// Paths are never normalised: `a//b` stays what the caller said.
 
 enum NamespacePath {
     /// Deeper paths than validation admits are cut here, so that hostile text costs nothing.

@@ -1,6 +1,6 @@
 /// What can be asked of the store, and what it answers.
 ///
-/// Owns: plain values. Must never: apply the defaults and limits of an interface; those belong to the interface.
+/// These are plain values. Each interface applies its own defaults and limits.
 
 /// The answer to an id or a prefix of one.
 public enum MemoryLookup: Hashable, Sendable {

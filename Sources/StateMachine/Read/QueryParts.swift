@@ -1,6 +1,6 @@
 /// Conditions of a query with their arguments in step.
 ///
-/// Owns: composing SQL from fixed parts. Must never: put a caller's text into SQL.
+/// The SQL is composed of fixed parts. A caller's text goes in only as an argument, so that it cannot inject SQL.
 
 struct QueryParts {
     enum Argument {

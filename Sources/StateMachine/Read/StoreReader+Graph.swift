@@ -1,6 +1,6 @@
 /// Links, timelines and walks over the graph.
 ///
-/// Owns: the queries of the knowledge graph. Must never: let a walk cost more than its bounds, whatever the graph.
+/// The cost of a walk must stay within its bounds, whatever the shape of the graph.
 
 public struct Link: Hashable, Sendable {
     public var sourceID: String

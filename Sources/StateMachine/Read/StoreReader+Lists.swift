@@ -1,7 +1,6 @@
 /// Lists beside the memories: archive, agents, pending actions, entities, subscriptions, the whole for an export.
 ///
-/// Owns: their queries and orders, each with the id or number as the last key. Must never: give out a page without a
-/// bound.
+/// Every page is bounded, and every order has the id or number as its last key to break ties.
 import JSON
 
 public struct AgentRegistration: Hashable, Sendable {

@@ -1,7 +1,7 @@
 /// Namespaces: how many memories each has, their tree, their standards.
 ///
-/// Owns: the chain along which standards are inherited, and the shape of the tree. Must never: enforce a policy; that is
-/// done when a command is applied.
+/// These reads follow the chain along which standards are inherited, but enforce no policy. That is done when a command
+/// is applied.
 
 /// A node of the tree of namespaces.
 public struct NamespaceNode: Hashable, Sendable {

@@ -1,6 +1,6 @@
 /// Single things as another store is told of them: as they are now, whatever the change was.
 ///
-/// Owns: the lookups. Must never: show what an older state was; a peer is told the newest.
+/// A peer is always told the newest state, so these lookups never show an older one.
 
 public struct StandardBinding: Hashable, Sendable {
     public var namespace: String

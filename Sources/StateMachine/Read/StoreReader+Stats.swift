@@ -1,6 +1,6 @@
 /// Counts for people.
 ///
-/// Owns: the statistics. Must never: read the rows themselves: one narrow index holds all that is counted.
+/// Memories are counted from a narrow index, so that the rows themselves need not be read.
 
 extension StoreReader {
     /// - Parameter now: the reader's time as text.

@@ -1,8 +1,7 @@
 /// Memories in the order of their last change, for other stores that ask what is new.
 ///
-/// Owns: that order, and pages of it. Must never: need an index of its own: every write would pay for it, and a store of a
-/// million rows would stand still while it is made. The index of lists has the times of each priority in order; they are
-/// merged.
+/// The index of lists has the times of each priority in order, and a page is merged from those. This order must not get
+/// an index of its own: every write would pay for it, and a store of a million rows would stand still while it is made.
 
 extension StoreReader {
     /// Pages of any size, also among rows of one time.

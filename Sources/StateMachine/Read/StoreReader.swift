@@ -1,7 +1,7 @@
 /// Reads from one consistent state of the store.
 ///
-/// Owns: lookups and lists; ranking lives in its extensions. Must never: write, read a clock, or outlive the call of
-/// `MemoryStore.read` that lent it.
+/// Lookups and lists are here, and ranking is in the extensions. A reader never writes or reads a clock, and must not
+/// outlive the call of `MemoryStore.read` that lent it.
 
 public struct StoreReader {
     let database: Database

@@ -1,7 +1,7 @@
 /// Rows that have no vector, while they are few enough for a question to bring what they lack by itself.
 ///
-/// Owns: which they are. Must never: name some of them only: it names all or, when there were too many to follow, says
-/// so. (`NoticedRows` are for the backlog, which takes them away one by one.)
+/// The list is never partial: it names all such rows, or says that there were too many to follow. (`NoticedRows` are
+/// for the backlog, which takes them away one by one.)
 struct AwaitingRows {
     /// A text takes milliseconds, and whoever asks waits for all of them.
     static let countMax = 32

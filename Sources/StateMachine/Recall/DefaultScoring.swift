@@ -1,7 +1,7 @@
 /// From candidates of the default ranking to their order.
 ///
-/// Owns: the blend and the neighbours' share, free of the database. Must never: look at what use changes: access counts,
-/// expiry, tier.
+/// The blend and the neighbours' share are computed without the database. They ignore what changes with use (access
+/// counts, expiry, tier), so that being recalled does not raise a memory's rank.
 struct DefaultScoring {
     /// The text rank that counts in full; 0 without words.
     var fullRank: Double

@@ -1,7 +1,7 @@
 /// Rows that somebody is to look at, each once, first noticed first.
 ///
-/// Owns: the queue, and its bound. Must never: take time that grows with its length, or memory for rows that do not wait any
-/// more: it is used under a lock, and on most nodes nobody ever takes from it.
+/// The queue is used under a lock, so no operation may take time that grows with its length. On most nodes nobody ever
+/// takes from it, so it is bounded and keeps no memory for rows that no longer wait.
 struct NoticedRows {
     /// Rows beyond it are not noticed, but it is noticed that there were some.
     static let countMax = 1 << 20

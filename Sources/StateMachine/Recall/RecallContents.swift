@@ -1,8 +1,8 @@
 /// What a start reads into memory: the facts of all rows, and their vectors, from the file that an earlier run left as
 /// far as it goes and from the database for the rest.
 ///
-/// Owns: that the result is what the database says, whatever the file holds. Must never: trust a file that claims more
-/// than the database has: its effects are not there yet.
+/// The result must be what the database says, whatever the file holds. A file that is ahead of the database is not
+/// trusted, because it shows effects that are not there yet.
 import VectorIndex
 
 struct RecallContents {

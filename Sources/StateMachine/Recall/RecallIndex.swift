@@ -1,9 +1,9 @@
 /// What recall keeps in memory beside the database: the facts of every row, and the vectors of one model.
 ///
-/// Owns: both, and the order of things. A transaction's changes are taken in after its COMMIT and before anybody is
-/// told of it, so a read that waited for an index finds here all that was applied up to it. It may be ahead of or
-/// behind the SQLite snapshot of a reader by what happens meanwhile; the reader takes no row that its snapshot does not
-/// hold. Must never: decide what a recall returns; it proposes.
+/// A transaction's changes are taken in after its COMMIT and before anybody is told of it, so a read that waited for a
+/// log index finds here all that was applied up to it. What happens meanwhile can put this state ahead of or behind a
+/// reader's SQLite snapshot. So it only proposes candidates, and the reader takes no row that its snapshot does not
+/// hold.
 import Synchronization
 import VectorIndex
 

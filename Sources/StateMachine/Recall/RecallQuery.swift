@@ -1,6 +1,6 @@
 /// What can be asked of recall, and what it answers.
 ///
-/// Owns: plain values. Must never: apply the defaults and limits of an interface.
+/// These are plain values. Each interface applies its own defaults and limits.
 
 public struct RecallQuery: Hashable, Sendable {
     /// How candidates are found and ordered.

@@ -1,8 +1,7 @@
 /// The words of a question that its answer may hold, each with its other forms.
 ///
-/// Owns: English question and filler words, and the rules of inflection. The index holds words as they were written,
-/// which is what `search` needs; recall asks for all regular forms of a word instead. Must never: leave a question
-/// without words: when all of them are fillers, all of them are asked for.
+/// The index holds words as they were written, which is what `search` needs, so recall asks for all regular forms of a
+/// word. English question and filler words are left out, unless the question has no others: then all are asked for.
 struct RecallTerms {
     struct Term: Hashable {
         var word: String

@@ -1,6 +1,6 @@
 /// Whether what recall keeps in memory is what the database says.
 ///
-/// Owns: the comparison, for tests and drills. Must never: be on the way of a request.
+/// The comparison is for tests and drills, and must stay off the path of requests.
 
 extension RecallView {
     /// In words, the first few; nothing when both hold the same.

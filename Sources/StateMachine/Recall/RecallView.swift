@@ -1,6 +1,6 @@
 /// One state of what recall keeps in memory, for the length of a read.
 ///
-/// Owns: how a filter and the nearest-neighbour search meet. Must never: keep back a row that may pass.
+/// Filters meet the nearest-neighbour search here. The view must never keep back a row that may pass.
 import VectorIndex
 
 struct RecallView {

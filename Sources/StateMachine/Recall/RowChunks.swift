@@ -1,7 +1,7 @@
 /// Something about each row, by row number: pieces of a thousand rows, of which those without any row take no memory.
 ///
 /// A value: a copy that a read holds costs little, and whoever changes the other copies the pieces that it changes.
-/// Owns: the pieces and the count. Must never: copy a piece that nobody else holds.
+/// A piece that nobody else holds must be changed in place.
 struct RowChunks<Value: RowValue>: Sendable {
     private static var chunkBits: Int64 { 10 }
     private static var chunkRows: Int { 1 << chunkBits }

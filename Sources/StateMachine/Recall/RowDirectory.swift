@@ -1,9 +1,9 @@
 /// What recall filters by, of every row, in memory: a filter must act while the indexes are searched, and asking SQLite
 /// about each candidate would cost more than the search.
 ///
-/// Owns: the facts, packed, by row number, and who is next to whom in a namespace. It may let a row pass that SQL would
-/// not (times are cut to seconds, tags to one bit each); every row that leaves is checked by SQL. Must never: keep back
-/// a row that SQL would let pass.
+/// The directory holds these facts packed by row number, and knows which rows are neighbours in a namespace. It may
+/// pass a row that SQL would not (times are cut to seconds, tags to one bit each), because SQL checks every row that
+/// leaves. It must never keep back a row that SQL would pass.
 struct RowDirectory {
     struct Packed: RowValue {
         static let vacant = Packed()

@@ -1,6 +1,6 @@
 /// The conditions of a recall, as far as the directory knows them: cheap enough to be asked about every candidate.
 ///
-/// Owns: which rows may pass. Must never: keep back a row that the same conditions in SQL let pass.
+/// The filter may pass too many rows, but must never keep back one that the same conditions in SQL let pass.
 struct RowFilter {
     /// By number of the namespace: bits of the scopes that pass. nil: all.
     private var scopesByNamespace: [UInt8]?

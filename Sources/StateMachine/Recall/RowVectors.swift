@@ -3,8 +3,7 @@
 /// A copy is what a read works with: its table of slots stands still, the index behind it goes on. What the index was
 /// given since is met again by key (`SlotsAfter`), so a row whose vector is replaced during a search is found with the
 /// old or the new one.
-/// Owns: the form in which vectors go in: of unit length, padded to what the kernels want. Must never: hold vectors of
-/// two models.
+/// All vectors must be of one model. They go in at unit length, padded to what the kernels want.
 import VectorIndex
 
 struct RowVectors {

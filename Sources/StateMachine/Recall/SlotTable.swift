@@ -1,7 +1,6 @@
 /// Where in the vector index a row's vector is.
 ///
-/// Owns: the numbers. Must never: say what the index itself knows better: a slot that it names may have been vacated since
-/// the copy was taken.
+/// The index itself has the last word, because a slot named here may have been vacated since this copy was taken.
 struct SlotTable {
     private var slots = RowChunks<UInt32>()
 

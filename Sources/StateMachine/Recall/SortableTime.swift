@@ -1,7 +1,7 @@
 /// Timestamps as numbers whose order is that of their texts.
 ///
-/// Owns: the packing of the first 19 characters, `YYYY-MM-DDTHH:MM:SS`. Must never: be taken for the time itself: two texts
-/// with one number may differ behind it, so whoever filters by it lets equals pass and looks at the text later.
+/// The number packs only the first 19 characters, `YYYY-MM-DDTHH:MM:SS`, so two texts with one number may differ behind
+/// them. Whoever filters by it must let equals pass and look at the text later.
 enum SortableTime {
     /// - Returns: nil for a text that does not begin like a timestamp; it has no place in this order.
     static func pack(_ text: String) -> UInt64? {

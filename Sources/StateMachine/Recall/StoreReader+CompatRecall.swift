@@ -1,6 +1,7 @@
 /// Recall as v0.6.3 ranks it.
 ///
-/// Owns: its keyword and hybrid formulas (semantics §3.3, §3.5). Must never: be improved; `ranking=default` is for that.
+/// The keyword and hybrid formulas (semantics §3.3, §3.5) must stay those of v0.6.3. Improvements belong in
+/// `ranking=default`.
 #if canImport(Glibc)
 import Glibc
 #elseif canImport(Musl)

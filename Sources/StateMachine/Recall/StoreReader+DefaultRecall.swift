@@ -1,8 +1,8 @@
 /// The default ranking: words and meaning together, and a share from what stands beside a good match.
 ///
-/// Owns: its candidates and weights (docs/recall.md says how they were found). Nothing that use changes has a part in it: a
-/// memory does not become a better answer by being recalled. Must never: score more rows than its bounds,
-/// however common the words, or answer with nothing while a row that passes holds one of them.
+/// docs/recall.md says how the candidates and weights were found. Nothing that changes with use counts, because a
+/// memory does not become a better answer by being recalled. The number of rows scored is bounded however common the
+/// words are, yet the answer is never empty while a row that passes holds one of them.
 #if canImport(Glibc)
 import Glibc
 #elseif canImport(Musl)

@@ -1,7 +1,7 @@
 /// What search and recall share: the conditions as SQL, the weights of v0.6.3, the way from candidates to an answer.
 ///
-/// Owns: the parts of the formulas of v0.6.3 (semantics §3.3, §3.6, §3.7), with `id` as the last key of every order. Must
-/// never: read a clock: `now` is an argument.
+/// The formulas are those of v0.6.3 (semantics §3.3, §3.6, §3.7), with `id` as the last key of every order. Nothing
+/// here reads a clock: `now` is an argument.
 
 /// A row on its way into an answer.
 struct RecallCandidate {

@@ -1,11 +1,11 @@
 /// The probe for rows that may contradict a new one: those that share words with its title.
 ///
-/// Owns: a bound on that probe. It runs with every store, so its cost must never grow with the table.
+/// The probe runs whenever a memory is stored, so its cost must never grow with the table.
 ///
 /// While at most `exactRowsMax` rows were ever stored, the answer is exactly that of v0.6.3: best BM25 first. Beyond,
-/// BM25 would have to score every row that has any word of the title. Then only the newest `recentMatchesMax` matches are
-/// looked at, those of the namespace are ranked by the number of title words they share with the title (newest first
-/// among equals), and older rows are not found.
+/// BM25 would have to score every row that has any word of the title. Then only the newest `recentMatchesMax` matches
+/// are looked at, those of the namespace are ranked by the number of title words they share with the title (newest
+/// first among equals), and older rows are not found.
 
 extension StoreReader {
     static let exactRowsMax: Int64 = 1_000

@@ -1,6 +1,6 @@
 /// Vectors by themselves: which texts want one, and what is nearest to one.
 ///
-/// Owns: those queries. Must never: compute a vector.
+/// These queries never compute a vector.
 
 extension StoreReader {
     /// What of each row is embedded, as far as the rows are there.

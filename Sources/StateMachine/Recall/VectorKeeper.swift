@@ -1,7 +1,7 @@
 /// The thread that works for the index of vectors behind the store's back: links new vectors into the graph, makes room
 /// where many were removed, and writes the file that the next start reads.
 ///
-/// Owns: the thread, and when each is done. Must never: hold up apply or a read; nothing waits for it but `stop`.
+/// The thread must never hold up apply or a read. Only `stop` waits for it.
 import Synchronization
 import VectorIndex
 

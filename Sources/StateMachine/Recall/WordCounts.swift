@@ -1,8 +1,8 @@
-/// How many rows hold the most common words, remembered: counting such a word anew reads its whole list in the text index,
-/// which for a word of every other row takes longer than the rest of a recall.
+/// How many rows hold the most common words, remembered: counting such a word anew reads its whole list in the text
+/// index, which for a word of every other row takes longer than the rest of a recall.
 ///
-/// Owns: the counts, and when they are too old. Must never: grow with the vocabulary, or keep the count of a rare word,
-/// which a few new rows change by much.
+/// Counts are kept until they are too old, and their number must not grow with the vocabulary. The count of a rare word
+/// is not kept, because a few new rows change it by much.
 import Synchronization
 
 final class WordCounts: Sendable {

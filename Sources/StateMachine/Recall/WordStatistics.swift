@@ -1,7 +1,7 @@
 /// In how many rows a word stands.
 ///
-/// Owns: FTS5's own statistics as a table of the connection. Must never: be asked about words that nobody searches for; a
-/// look costs as much as walking the word's rows.
+/// The counts are FTS5's own statistics, read through a table of the connection. A lookup costs as much as walking the
+/// word's rows, so ask only about words that somebody searches for.
 
 extension StoreReader {
     /// - Returns: rows with this word, expired ones included.

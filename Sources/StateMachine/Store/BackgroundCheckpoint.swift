@@ -1,7 +1,7 @@
 /// Moves the write-ahead file into the database on a thread of its own, so that applies go on meanwhile and the apply
 /// lane has only the rest to move.
 ///
-/// Owns: one thread at a time and its connection. Must never: outlive its owner: the deinit waits for it.
+/// One thread runs at a time, with its own connection. The deinit waits for it, so that it cannot outlive its owner.
 import CSQLite
 import Synchronization
 

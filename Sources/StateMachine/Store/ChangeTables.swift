@@ -1,7 +1,7 @@
 /// The replicated tables of feature level 3, as values: the stream of changes, and what is known of other stores.
 ///
-/// Owns: the DDL of schema 4. Must never: be written to except through `ApplyContext.insert`, `update` and `remove`, which
-/// tell the digest.
+/// This is the DDL of schema 4. The tables may be written only through `ApplyContext.insert`, `update` and `remove`,
+/// because those tell the digest.
 
 extension Table {
     /// One row for each change, oldest removed first.

@@ -1,8 +1,8 @@
 /// One line of text in a small file, with a checksum: the files by which a store decides which data is its own.
 ///
 /// A flipped bit in a number gives another number, and `CURRENT` or `installed` with another number would be believed.
-/// Owns: the form, `TEXT CHECKSUM\n`, where the checksum is the first half of the text's SHA-256 in hexadecimal.
-/// Must never: return a text whose checksum does not hold.
+/// So a text is returned only if its checksum holds. The form is `TEXT CHECKSUM\n`, where the checksum is the first
+/// half of the text's SHA-256 in hexadecimal.
 enum CheckedLine {
     private static let checksumCharacters = 32
 

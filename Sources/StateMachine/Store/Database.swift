@@ -1,6 +1,6 @@
 /// One SQLite connection with its prepared statements.
 ///
-/// Owns: the C handle. Must never: be used by two threads at a time (it is opened without SQLite's own mutex).
+/// It is opened without SQLite's own mutex, so only one thread may use it at a time.
 import CSQLite
 
 final class Database {

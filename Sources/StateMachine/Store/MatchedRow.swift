@@ -1,6 +1,6 @@
 /// What FTS5 tells a function of the row that a query stands on.
 ///
-/// Owns: the calls into FTS5 and their error codes. Must never: outlive the call of the function.
+/// The value wraps calls into FTS5 and must not outlive the call of that function.
 import CSQLite
 
 struct FullTextError: Error {

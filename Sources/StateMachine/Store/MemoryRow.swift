@@ -1,6 +1,6 @@
 /// A row of `memories` as a value, and the columns computed from metadata.
 ///
-/// Owns: the order of columns and their conversion. Must never: drop or repair a field silently on the way in.
+/// The order of the columns is defined here. Conversion must never silently drop or repair a field on the way in.
 import JSON
 
 struct MemoryRow {

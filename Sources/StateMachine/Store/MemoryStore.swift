@@ -1,6 +1,6 @@
 /// The replicated memory store of one node: applies the log to SQLite, serves reads, makes and installs snapshots.
 ///
-/// Owns: the store's directory and connections. Must never: know about leaders, clocks or the network.
+/// The store holds its directory and connections, and knows nothing of leaders, clocks or the network.
 import Synchronization
 
 public final class MemoryStore: @unchecked Sendable {

@@ -1,8 +1,7 @@
 /// From the tables of one feature level to those of the next, at the same index on every replica.
 ///
-/// Owns: which schema a feature level needs, and the steps between. A migration runs inside the transaction of the entry
-/// that raised the level, so a replica has it or has not, and a snapshot carries it. Must never: run at any other
-/// moment, however easy that would be at a start.
+/// A migration runs inside the transaction of the entry that raised the level, so a replica has all of it or none, and
+/// a snapshot carries it. It must never run at another moment, such as a start, or replicas would differ at one index.
 
 enum Migration {
     /// The schema that commands of a feature level need.

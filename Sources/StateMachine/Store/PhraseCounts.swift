@@ -1,7 +1,7 @@
 /// How often the words of a question stand in one text.
 ///
-/// Owns: finding phrases in a stream of tokens, as the text index finds them. Must never: cut a text into tokens itself;
-/// the index does that, for questions as for rows.
+/// Phrases are found in a stream of tokens, as the text index finds them. Cutting a text into tokens is left to the
+/// index, for questions as for rows, so that the two agree.
 struct PhraseCounts {
     /// Its bytes: the index tells apart what Unicode calls the same.
     typealias Token = [UInt8]

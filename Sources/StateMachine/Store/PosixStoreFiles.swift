@@ -1,6 +1,6 @@
 /// The files of the operating system: what the store runs on.
 ///
-/// Owns: the POSIX calls of this module. Must never: ignore a failed sync.
+/// The POSIX calls of this module are here. A failed sync is never ignored, because the data may not be durable.
 import CPageSums
 import CSQLite
 

@@ -1,7 +1,7 @@
 /// Read-only connections, lent to one thread at a time.
 ///
-/// Owns: the connections, what recall keeps in memory of their rows, and the waiting. Must never: lend a connection of a
-/// replaced generation, or with what belongs to the rows of another.
+/// Each is lent with what recall keeps in memory of its rows. Both must be of the same generation, and never of one
+/// that was replaced.
 #if canImport(Glibc)
 import Glibc
 #elseif canImport(Musl)

@@ -1,6 +1,6 @@
 /// The rolling digests of the last entries, so that nodes can be compared at one index while they go on applying.
 ///
-/// Owns: a ring of them. Must never: be taken for durable; it is empty after a start.
+/// They are kept in a ring in memory, which is empty after a start.
 public struct RecentDigests: Sendable {
     public struct Entry: Hashable, Sendable {
         public var index: UInt64

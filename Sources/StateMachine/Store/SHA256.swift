@@ -1,6 +1,6 @@
 /// SHA-256 through the system's libcrypto.
 ///
-/// Owns: one reusable digest context. Must never: be shared between threads.
+/// An instance reuses one digest context, so it must not be shared between threads.
 import COpenSSL
 
 final class SHA256 {

@@ -1,6 +1,6 @@
 /// Snapshots: copying a pinned state to a file, and installing a received file as a new generation.
 ///
-/// Owns: the steps and their order. Must never: merge into existing data, or switch before everything is durable.
+/// A snapshot is never merged into existing data, and the store switches to it only when everything is durable.
 import CSQLite
 import Failpoint
 import Synchronization

@@ -1,7 +1,7 @@
 /// Pieces of snapshot files, for the transfer between nodes.
 ///
-/// Owns: reading what `prepareSnapshot` made, and the digest of what arrived. Must never: touch a file outside the names
-/// that the store's directory hands out for snapshots. Safe beside apply: nothing here uses a connection.
+/// These calls read what `prepareSnapshot` made and compute the digest of what arrived. They touch only files whose
+/// names the store's directory hands out for snapshots. They use no connection, so they are safe beside apply.
 
 extension MemoryStore {
     /// What this build can install.

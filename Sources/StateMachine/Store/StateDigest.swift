@@ -1,7 +1,7 @@
 /// The rolling digest of the replicated state: after entry i it is SHA-256 over the digest after i-1, i, the state
 /// machine's time, and every row that entry i wrote.
 ///
-/// Owns: which bytes go in. Must never: see batch or transaction boundaries, which differ between nodes.
+/// Batch and transaction boundaries differ between nodes, so they must never affect the digest.
 
 struct StateDigest {
     /// Digest of an empty store.

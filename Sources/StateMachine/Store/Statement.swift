@@ -1,6 +1,6 @@
 /// One prepared SQL statement.
 ///
-/// Owns: the C handle, binding and columns. Must never: outlive its database, or cross threads while in use.
+/// It wraps a C handle, which must neither outlive its database nor cross threads while in use.
 import CSQLite
 
 final class Statement {

@@ -1,8 +1,8 @@
 /// The directory of a store: `CURRENT` names the generation, a directory that holds the database files. A generation is
 /// only ever replaced as a whole, by renaming a new `CURRENT` into place.
 ///
-/// Owns: names, the switch, and what is left over after a crash. Must never: remove the generation that `CURRENT` names,
-/// or guess one when `CURRENT` is missing.
+/// Clearing up after a crash never removes the generation that `CURRENT` names. If `CURRENT` is missing, no generation
+/// is guessed.
 
 struct StoreDirectory: Sendable {
     let path: String

@@ -1,6 +1,6 @@
 /// Why the store could not do what it was asked, in words for the operator.
 ///
-/// Owns: the error type. Must never: carry the content of memories.
+/// An error must never carry the content of memories.
 import CSQLite
 
 public struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {

@@ -1,7 +1,7 @@
 /// The file system as the store sees it, beside what SQLite does through its own layer.
 ///
-/// Owns: the protocol, and the few compositions whose order of steps is what makes them durable. Must never: be given to
-/// a store together with an SQLite file system that reaches other files.
+/// With the protocol come a few compound operations, whose order of steps is what makes them durable. A store must be
+/// given an implementation and an SQLite file system that reach the same files.
 
 public protocol StoreFiles: Sendable {
     /// The name under which the SQLite file system (VFS) that reaches these files is registered; nil for SQLite's own.

@@ -1,7 +1,7 @@
 /// What can be set about a store.
 ///
-/// Owns: the defaults and their reasons. Must never: hold anything that decides the content of replicated rows and
-/// may differ between nodes: `outcome…` values are written into the database when it is made and checked at every open.
+/// An option that decides the content of replicated rows must not differ between nodes. So the `outcome…` values are
+/// written into the database when it is made, and checked at every open.
 
 public struct StoreOptions: Hashable, Sendable {
     /// Page cache of the applying connection, bytes. Holds the inner pages of the indexes between batches.

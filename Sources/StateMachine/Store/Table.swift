@@ -1,7 +1,6 @@
 /// The replicated tables of feature level 2, as values: names, columns, keys.
 ///
-/// Owns: the statements that write their rows. Must never: be written to except through
-/// `ApplyContext.insert`, `update` and `remove`, which tell the digest.
+/// Their rows may be written only through `ApplyContext.insert`, `update` and `remove`, because those tell the digest.
 
 struct Table: Sendable {
     /// In the digest; never reused.

@@ -1,7 +1,7 @@
 /// Wakes one thread when there is work, and tells it when to end.
 ///
-/// Owns: the count of calls, so that one that comes before the wait is not lost. Must never: wait with a lock of somebody
-/// else held.
+/// Calls are counted, so that one that comes before the wait is not lost. The thread must not hold another lock while
+/// it waits.
 #if canImport(Glibc)
 import Glibc
 #elseif canImport(Musl)

@@ -1,6 +1,6 @@
 /// A value that changes with what is applied, and who wants to know.
 ///
-/// Owns: the observers. Must never: call one for a value that did not change, or while it holds its lock.
+/// Observers are called only when the value has changed, and never under its lock.
 import Synchronization
 
 final class Watched<Value: Equatable & Sendable>: Sendable {

@@ -1,11 +1,12 @@
 /// How well the words of a question stand in a row: `word_rank(memories_fts)`.
 ///
-/// Owns: the SQL function and what it weighs. BM25 as in FTS5's own `rank`, with two differences. All forms of a word are
-/// one word: a rare form of a common word is no rare word. And a long row loses less: a note with small talk around the
-/// one number that was asked for is the answer all the same. A row that a query found has its matches in the index; of one
-/// that is asked for by its number the text is read, which costs less than to look it up in the list of every word. Must
-/// never: read the text index for how common a word is; the caller knows, and FTS5 would read the list of every form again
-/// for each query.
+/// The function is BM25 as in FTS5's own `rank`, with two differences. All forms of a word are one word, because a rare
+/// form of a common word is no rare word. And a long row loses less, because a note with small talk around the one
+/// number that was asked for is the answer all the same.
+///
+/// A row that a query found has its matches in the index. For a row asked for by its number the text is read, which
+/// costs less than to look it up in the list of every word. The caller says how common each word is, because FTS5 would
+/// read the list of every form again for each query.
 import CSQLite
 
 final class WordRank {

@@ -1,7 +1,7 @@
 /// The one connection that writes, and its transactions.
 ///
-/// Owns: BEGIN, COMMIT and checkpoints. Must never: survive a failed transaction: its counters would no longer be those
-/// of the database.
+/// A writer must not be used after a transaction has failed, because its counters would no longer be those of the
+/// database.
 import CSQLite
 
 final class Writer {

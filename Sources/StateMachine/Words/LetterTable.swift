@@ -1,9 +1,9 @@
 /// What each character is to the text index, and the form in which it is compared.
 ///
-/// Owns: the rules for single characters. Words are looked for by people who have other keyboards than those who wrote
-/// them: accents, the width of a letter and ligatures make no difference. Apply depends on this (`forget` by a pattern), and
-/// nodes may be built with other versions of Unicode: characters younger than the oldest of them stand for themselves.
-/// Must never: change what a character is to an index that exists; a new index (`Schema`) may.
+/// Accents, the width of a letter and ligatures make no difference, because those who search have other keyboards than
+/// those who wrote. Apply depends on these rules (`forget` by a pattern), and nodes may be built with different
+/// versions of Unicode, so characters younger than the oldest version stand for themselves. The rules must never change
+/// for an index that exists; a change needs a new index (`Schema`).
 import Foundation
 import Synchronization
 

@@ -1,11 +1,12 @@
 /// Cuts text into the words of the index: one way for what is stored and for what is asked.
 ///
-/// Where no blanks stand between words, every place begins a word: the index has the character (or two sounds) there and,
-/// at the same place, the longer piece that begins with it. A question has the longer pieces only, one behind the other, so
-/// it finds its text wherever it stands, and a word of one character is found as well. `C++` and `C#` are words.
+/// Where no blanks stand between words, every place begins a word: the index has the character (or two sounds) there
+/// and, at the same place, the longer piece that begins with it. A question has the longer pieces only, one behind the
+/// other, so it finds its text wherever it stands, and a word of one character is found as well. `C++` and `C#` are
+/// words.
 ///
-/// Owns: where words begin and end. `LetterTable` says what a character is. Must never: be used by two threads at a time,
-/// or cut otherwise for an index that exists (`Schema`).
+/// The cutter decides where words begin and end, and `LetterTable` says what a character is. The cuts must never change
+/// for an index that exists (`Schema`). Only one thread may use a cutter at a time.
 final class WordCutter {
     enum Purpose {
         /// To be found.

@@ -1,7 +1,7 @@
 /// Free text as an FTS5 query for the index of words: every word a quoted phrase, so that no text is syntax.
 ///
-/// Owns: what is left out, and how much of a text is asked. The index cuts the phrases as it cut what is stored, so that
-/// `localhost:3000` is found where it stands. Must never: let a quote or a NUL reach FTS5.
+/// The query limits how much of a text is asked, and lets no quote or NUL of it reach FTS5. The index cuts the phrases
+/// as it cut what is stored, so that `localhost:3000` is found where it stands.
 
 enum WordQuery {
     /// What is searched when nothing is left. It matches no row.

@@ -1,7 +1,7 @@
 /// `WordCutter` as FTS5 knows it.
 ///
-/// Owns: the name of the tokenizer, which stands in the schema of every store, and the call between the two. Must never:
-/// outlive the connection: FTS5 keeps no more than the address of its cutter.
+/// The name of the tokenizer stands in the schema of every store. FTS5 keeps only the address of the cutter, so the
+/// cutter must live as long as the connection.
 import CSQLite
 
 enum WordTokenizer {
