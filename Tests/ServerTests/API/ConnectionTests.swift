@@ -40,7 +40,6 @@ import Testing
 
     @Test func `a handler learns that its client has hung up`() async throws {
         let (released, release) = AsyncStream.makeStream(of: Void.self)
-        defer { release.finish() }
         let seen = Mutex<ClientPresence?>(nil)
         let handler: HTTPServer.Handler = { request in
             seen.withLock { $0 = request.client }
@@ -49,6 +48,7 @@ import Testing
         }
         try await withListener(handler: handler) { port, _ in
             let client = try await HeldClient(port: port)
+            defer { release.finish() }
             try await waitUntil("the request arrives") { seen.withLock { $0?.hasLeft == false } }
             client.leave()
             try await waitUntil("the client is known to be gone") { seen.withLock { $0?.hasLeft == true } }
