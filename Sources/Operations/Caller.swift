@@ -24,6 +24,8 @@ public struct Caller: Sendable {
     public var name: String?
     /// The agent in whose name this one request is made. It goes before `name`.
     public var claim: String?
+    /// The namespace position from which the caller looks. What is not visible from there does not exist for it.
+    public var asAgent: String?
     public var consistency = Consistency.linearizable
     /// A write that is repeated with the same key gets its first outcome.
     public var idempotency: Idempotency?

@@ -33,8 +33,9 @@ extension MemoryOperations {
     }
 
     /// - Parameter touches: being recalled counts as a use. That is proposed afterwards, and never delays the answer.
+    /// - Parameter recentContext: what was talked about just before. It bends the meaning that is looked for.
     public func recall(
-        _ asked: RecallQuery, touches: Bool, _ caller: Caller
+        _ asked: RecallQuery, touches: Bool, recentContext: String? = nil, _ caller: Caller
     ) async throws(OperationError) -> Stamped<RecallResult> {
         try caller.require(.read)
         if Validation.isBlank(asked.context) { throw .invalid("context is required") }
@@ -45,6 +46,9 @@ extension MemoryOperations {
         var query = asked
         query.limit = min(query.limit, Self.recallLimitMax)
         query.vector = query.ranking == .keyword ? nil : await embedding?.query(query.context)
+        if let question = query.vector, let text = recentContext?.nonBlank, let recent = await embedding?.query(text) {
+            query.vector = Self.blend(question, recent)
+        }
         if query.vector == nil, query.ranking == .vector {
             let reason = embedding == nil ? "no embedder is loaded" : "too many questions wait for the embedder"
             throw OperationError(.noEmbedder("ranking=vector needs an embedder: \(reason)"))
@@ -56,6 +60,13 @@ extension MemoryOperations {
         }
         if touches, !found.value.hits.isEmpty { service.enqueueTouch(ids: found.value.hits.map(\.memory.id)) }
         return found
+    }
+
+    /// Both have unit length and their shares differ, so the sum is never zero.
+    static func blend(_ question: [Float], _ recent: [Float]) -> [Float] {
+        let sum: [Float] = zip(question, recent).map { (own: Float, other: Float) in 0.7 * own + 0.3 * other }
+        let squares: Float = sum.reduce(0) { $0 + $1 * $1 }
+        return sum.map { $0 / squares.squareRoot() }
     }
 
     /// Finds the memory whose meaning is nearest to a text that is not stored yet.

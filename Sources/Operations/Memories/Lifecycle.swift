@@ -8,9 +8,12 @@ extension MemoryOperations {
     private static let archivePageDefault = 50
     private static let nanosecondsPerDay: Int64 = 86_400_000_000_000
 
+    /// Whether what expires or is forgotten goes to the archive.
+    public var archivesOnCollect: Bool { options.archivesOnCollect }
+
     /// Removes the memories that meet all given conditions, and returns their number.
     public func forget(
-        namespace: String?, tier: Tier?, pattern: String?, _ caller: Caller
+        namespace: String?, tier: Tier?, pattern: String?, isDryRun: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Int> {
         if namespace == nil, tier == nil, pattern == nil {
             throw .invalid("at least one of namespace, pattern, or tier is required")
@@ -24,6 +27,9 @@ extension MemoryOperations {
         let now = now()
         let command = ForgetCommand(
             namespace: namespace, tier: tier, pattern: pattern, archives: options.archivesOnCollect, at: now.text)
+        if isDryRun {
+            return try await query("forget", caller) { (reader, _) throws(StoreError) in try reader.count(command) }
+        }
         return try await count(.forget(command), caller, at: now)
     }
 
@@ -44,7 +50,12 @@ extension MemoryOperations {
     }
 
     /// Removes what has expired, with as many commands as it takes, and returns the number.
-    public func collectExpired(_ caller: Caller) async throws(OperationError) -> Stamped<Int> {
+    public func collectExpired(isDryRun: Bool = false, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
+        if isDryRun {
+            return try await query("expired", caller) { (reader, now) throws(StoreError) in
+                try reader.expiredCount(at: now.text)
+            }
+        }
         let now = now()
         let command = CollectCommand(at: now.text, archives: options.archivesOnCollect, countMax: Self.collectBatch)
         var total = 0

@@ -36,6 +36,8 @@ public struct CreateInput: Sendable {
     public var ttlSeconds: Int64?
     public var metadata = JSONValue.object(JSONObject())
     public var scope: String?
+    /// Over an existing title, priority and confidence are replaced instead of raised, and the source stays.
+    public var replacesRank = false
 
     public init() {}
 
@@ -86,6 +88,8 @@ public struct UpdateInput: Sendable {
     public var priority: Int?
     public var confidence: Double?
     public var expiresAt: String?
+    /// The memory never expires from now on. This goes before `expiresAt`.
+    public var clearsExpiry = false
     public var metadata: JSONValue?
 
     public init() {}
@@ -105,7 +109,7 @@ public struct UpdateInput: Sendable {
     func command(id: String, at: String, expectedVersion: UInt64?) -> UpdateCommand {
         UpdateCommand(
             id: id, title: title, content: content, tier: tier, namespace: namespace, tags: tags, priority: priority,
-            confidence: confidence, expiresAt: expiresAt, metadata: metadata?.objectValue?.text, at: at,
-            expectedVersion: expectedVersion)
+            confidence: confidence, expiresAt: clearsExpiry ? "" : expiresAt, metadata: metadata?.objectValue?.text,
+            at: at, expectedVersion: expectedVersion)
     }
 }

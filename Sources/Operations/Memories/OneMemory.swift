@@ -65,15 +65,27 @@ extension MemoryOperations {
     }
 
     /// Makes the memory one of the long tier, and returns its whole id.
-    public func promote(id: String, _ caller: Caller) async throws(OperationError) -> Stamped<Governed<String>> {
-        try check(Validation.id(id))
+    /// - Parameter toNamespace: an ancestor of its namespace. The memory is copied there, and the id is the copy's.
+    public func promote(
+        id: String, toNamespace: String? = nil, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Governed<String>> {
+        try check(Validation.id(id) ?? toNamespace.flatMap(Validation.namespace))
         let (target, now) = (try await target(id, caller), now())
+        let promotion = PromoteCommand(
+            id: target.id, at: now.text, toNamespace: toNamespace, cloneID: toNamespace == nil ? "" : freshID())
         let command = GovernedCommand(
-            action: .promote(PromoteCommand(id: target.id, at: now.text)), caller: try agentID(of: caller),
-            pendingID: freshID(), at: now.text)
+            action: .promote(promotion), caller: try agentID(of: caller), pendingID: freshID(), at: now.text)
         let committed = try await submit(.governed(command), caller, at: now)
         try target.checkReached(committed, expectedVersion: nil)
+        if let toNamespace, case .refused(.notAnAncestor, let own) = committed.outcome {
+            let text =
+                toNamespace == own
+                ? "to_namespace must be a proper ancestor of the memory's namespace (got self: \(own))"
+                : "to_namespace '\(toNamespace)' is not an ancestor of '\(own)'"
+            throw OperationError(.invalid(text), at: committed.stamp)
+        }
         guard case .promoted(let id) = committed.outcome else { return try waiting(committed, .promote) }
+        if toNamespace != nil { await vectorize(id: id, nil, caller) }
         return committed.with(.done(id))
     }
 

@@ -4,6 +4,10 @@ public struct StoredMemory: Sendable {
     public var id: String
     public var version: UInt64
     public var agentID: String
+    /// false: it was merged into the memory that had its title.
+    public var isNew: Bool
+    /// The author of the row, which after a merge is not the caller. nil: it has none, or the row could not be read.
+    public var authorID: String?
     /// The ids of memories with similar titles. nil: they could not be looked up, which costs a hint and not the write.
     public var similarIDs: [String]?
     /// nil when the write waited for no peers.
@@ -32,14 +36,18 @@ extension MemoryOperations {
             return try waiting(committed, .store)
         }
         // This node has applied the write and all before it, so it also finds what was just stored through another node.
-        let similar = await readIfPossible("similar titles", caller, isBrief: true) { (reader) throws(StoreError) in
-            try reader.similarTitles(title: input.title, namespace: input.namespace, limit: Self.similarTitlesMax + 1)
+        let found = await readIfPossible("similar titles", caller, isBrief: true) {
+            (reader) throws(StoreError) -> (similar: [String], author: String?) in
+            let similar = try reader.similarTitles(
+                title: input.title, namespace: input.namespace, limit: Self.similarTitlesMax + 1)
+            return (similar, isNew ? nil : try reader.memory(id: id)?.metadataObject["agent_id"]?.stringValue)
         }
         // A new row finds itself. A row that was merged into is named, as in v0.6.3.
-        let others = similar.map { Array($0.filter { !isNew || $0 != id }.prefix(Self.similarTitlesMax)) }
-        return committed.with(
-            .done(
-                StoredMemory(id: id, version: version, agentID: agentID, similarIDs: others, quorum: committed.quorum)))
+        let others = found.map { Array($0.similar.filter { !isNew || $0 != id }.prefix(Self.similarTitlesMax)) }
+        let stored = StoredMemory(
+            id: id, version: version, agentID: agentID, isNew: isNew, authorID: isNew ? agentID : found?.author,
+            similarIDs: others, quorum: committed.quorum)
+        return committed.with(.done(stored))
     }
 
     /// Stores those that are valid, and names the others.
