@@ -21,7 +21,13 @@ struct Route: Sendable {
         self.method = method
         self.pattern = pattern
         self.access = access
-        self.handler = handler
+        // Every route takes `as_agent` from its query here, so that none can overlook it.
+        self.handler = { call in
+            guard let position = try call.query.text("as_agent") else { return try await handler(call) }
+            let caller = call.caller.looking(from: position)
+            return try await handler(
+                RouteCall(call.request, parameter: call.parameter, caller, call.operations, call.counters))
+        }
         self.terms =
             terms
             ?? (access == .read ? .consistency : access.isDisjoint(with: [.write, .approve]) ? .ignored : .idempotency)

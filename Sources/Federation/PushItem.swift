@@ -128,9 +128,9 @@ extension StoreReader {
         case .unlinked:
             return try link(key) == nil ? [PushItem(.linkRemovals, change, id: key.text, json: key.json.encoded())] : []
         case .invalidated:
-            guard let end = try link(key)?.validUntil else { return [] }
+            guard let link = try link(key) else { return [] }
             var object = key.json
-            object["valid_until"] = .string(end)
+            object["valid_until"] = .string(link.validUntil ?? LinkKey.openEnd)
             return [PushItem(.linkEnds, change, id: key.text, json: JSONValue.object(object).encoded())]
         case .queued:
             return try pendingAction(id: change.id).map { [.pending($0, change)] } ?? []

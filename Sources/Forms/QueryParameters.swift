@@ -23,6 +23,8 @@ public struct QueryParameters: Sendable {
         }
     }
 
+    public var keys: [String] { pairs.map(\.key) }
+
     public func text(_ key: String) throws(APIFailure) -> String? {
         var found: String?
         for pair in pairs where pair.key == key {

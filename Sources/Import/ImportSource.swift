@@ -17,11 +17,17 @@ public protocol ImportSource {
 
 /// The tables in the order of import. Their raw values are the keys in the request.
 public enum ImportTable: String, Sendable, CaseIterable {
-    case memories, links, aliases, archived, standards
+    case memories, links, aliases, archived, pending, subscriptions
+    case setLives = "set_lives"
+    case archivedLinks = "archived_links"
+    case linkHistory = "link_history"
+    /// Policies come last, because they would judge the rows behind them.
+    case standards
 }
 
-/// The JSON export of v0.6.3: memories and links, without the links' validity.
+/// A JSON export. That of v0.6.3 has only memories and links.
 struct JSONImportSource: ImportSource {
+    private static let formatVersionMax = 2
     private let rows: [ImportTable: [JSONValue]]
     private var place: [ImportTable: Int] = [:]
     let leftOut: [String] = []
@@ -38,7 +44,14 @@ struct JSONImportSource: ImportSource {
         guard let memories = value["memories"]?.arrayValue ?? value.arrayValue else {
             throw ToolError("\(path) has no array `memories`: it is not an export")
         }
-        rows = [.memories: memories, .links: value["links"]?.arrayValue ?? []]
+        if let version = value["format_version"]?.integerValue, version > Self.formatVersionMax {
+            throw ToolError("\(path) has format_version \(version): import it with the build that exported it")
+        }
+        var found: [ImportTable: [JSONValue]] = [.memories: memories, .links: []]
+        for table in ImportTable.allCases {
+            if let list = value[table.rawValue]?.arrayValue, !list.isEmpty { found[table] = list }
+        }
+        rows = found
     }
 
     var counts: [(table: ImportTable, rows: Int)] {

@@ -37,7 +37,7 @@ public struct Importer: Sendable {
         }
     }
     /// Where a row names a memory.
-    private static let references = ["source_id", "target_id", "entity_id", "standard_id"]
+    private static let references = ["source_id", "target_id", "entity_id", "standard_id", "memory_id"]
     private static let rowsMax = 200
     private static let bytesMax = 1 << 20
     fileprivate static let linesMax = 1_000
@@ -46,8 +46,9 @@ public struct Importer: Sendable {
     /// `newer`, `replace` or `skip`: which of two memories stays; nil: as the node has it.
     private let onConflict: String?
 
-    public init(_ endpoints: [Endpoint], onConflict: String? = nil) {
-        client = MemoryClient(endpoints: endpoints)
+    /// - Parameter agentID: who imports, for namespaces with a policy.
+    public init(_ endpoints: [Endpoint], onConflict: String? = nil, agentID: String? = nil) {
+        client = MemoryClient(endpoints: endpoints, options: ClientOptions(agentID: agentID))
         self.onConflict = onConflict
     }
 

@@ -44,6 +44,16 @@ public struct Caller: Sendable {
         return caller
     }
 
+    /// - Parameter position: nil leaves `asAgent` as it is.
+    public func looking(from position: String?) -> Caller {
+        var caller = self
+        caller.asAgent = position ?? asAgent
+        return caller
+    }
+
+    /// The agent that the caller says it is, unless that is no valid id.
+    var saidName: String? { (claim?.nonEmpty ?? name).flatMap { Validation.agentID($0) == nil ? $0 : nil } }
+
     public func require(_ access: Access) throws(OperationError) {
         guard rights.isSuperset(of: access) else { throw OperationError(.denied("the caller has no right to do this")) }
     }

@@ -71,10 +71,12 @@ public final class MemoryOperations: Sendable {
         _ name: String, _ caller: Caller, after barrier: StateStamp? = nil, isBrief: Bool = false,
         _ body: @escaping Read<Value>
     ) async throws(OperationError) -> Stamped<Value> {
+        let position = caller.asAgent
+        try check(position.flatMap(Validation.namespace), of: "as_agent")
         let stamping: Read<Stamped<Value>> = { (reader) throws(StoreError) in
             var stamp = barrier ?? StateStamp(appliedIndex: 0)
             stamp.appliedIndex = reader.appliedIndex
-            return Stamped(value: try body(reader), stamp: stamp)
+            return Stamped(value: try body(reader.looking(from: position)), stamp: stamp)
         }
         do throws(ServiceError) {
             if isBrief, let result = try service.readIfIdle(stamping) { return result }
@@ -100,12 +102,13 @@ public final class MemoryOperations: Sendable {
     ///   - mayMissQuorum: too few peers are no failure of the operation.
     func submit(
         _ command: Command, _ caller: Caller, needs access: Access = .write, at now: Moment, texts: [String] = [],
-        mayMissQuorum: Bool = false
+        mayMissQuorum: Bool = false, terms: CommandTerms = CommandTerms()
     ) async throws(OperationError) -> Committed {
         try caller.require(access)
         var envelope = CommandEnvelope(
-            timeNanoseconds: now.nanoseconds, idempotency: caller.idempotency, command: command,
-            caller: caller.name.flatMap { Validation.agentID($0) == nil ? $0 : nil })
+            timeNanoseconds: now.nanoseconds, idempotency: terms.isDryRun ? nil : caller.idempotency, command: command,
+            caller: caller.saidName)
+        envelope.terms = try await proposable(terms, caller)
         // Where there is no table for them yet, the backlog brings the vectors later.
         if let embedding, !texts.isEmpty, service.hasBaseline() { envelope.vectors = await embedding.attachment(texts) }
         let committed: Committed
@@ -121,11 +124,29 @@ public final class MemoryOperations: Sendable {
         return committed
     }
 
+    /// While a member runs an earlier build, a write goes without the terms that it can do without.
+    private func proposable(_ asked: CommandTerms, _ caller: Caller) async throws(OperationError) -> CommandTerms? {
+        try check(caller.asAgent.flatMap(Validation.namespace), of: "as_agent")
+        var terms = asked
+        terms.position = caller.asAgent
+        if terms.areBinding { return terms }
+        if terms != CommandTerms() { return try await hasLevel(FeatureLevel.rules, caller) ? terms : nil }
+        // Even empty terms tell apply that the key comes with its owner.
+        return caller.idempotency != nil && service.featureLevel() >= FeatureLevel.rules ? terms : nil
+    }
+
+    /// A node that has just joined does not know the level yet, so it catches up before it says no.
+    func hasLevel(_ level: UInt16, _ caller: Caller) async throws(OperationError) -> Bool {
+        if service.featureLevel() < level { try await barrier(.linearizable, caller) }
+        return service.featureLevel() >= level
+    }
+
     /// Submits a command that ends in a number of rows.
     func count(
-        _ command: Command, _ caller: Caller, needs access: Access = .write, at now: Moment
+        _ command: Command, _ caller: Caller, needs access: Access = .write, at now: Moment,
+        terms: CommandTerms = CommandTerms()
     ) async throws(OperationError) -> Stamped<Int> {
-        let committed = try await submit(command, caller, needs: access, at: now)
+        let committed = try await submit(command, caller, needs: access, at: now, terms: terms)
         guard case .counted(let count) = committed.outcome else { throw refusal(committed) }
         return committed.with(count)
     }

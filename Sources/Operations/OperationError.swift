@@ -67,12 +67,13 @@ extension MemoryOperations {
         }
     }
 
-    private static func reason(_ refusal: Refusal, detail: String) -> OperationError.Reason {
+    static func reason(_ refusal: Refusal, detail: String) -> OperationError.Reason {
         switch refusal {
         case .memoryMissing: .notFound("memory not found: \(Validation.shortened(detail))")
         case .pendingMissing: .notFound("pending action not found or already decided")
         case .alreadyDecided: .conflict("already decided: status=\(detail)")
         case .wrongApprover, .voterUnknown: .denied("approve rejected: \(refusal) (\(detail))")
+        case .ownRequest: .denied("approve rejected: '\(detail)' asked for this, and somebody else has to approve it")
         case .notExecuted: .failed("approved but execution failed")
         case .notAnEntity: .conflict("title is taken by a non-entity memory (\(detail))")
         case .ownParent: .invalid("namespace cannot be its own parent")

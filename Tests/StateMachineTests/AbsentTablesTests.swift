@@ -17,7 +17,9 @@ import Testing
         found.append(try reader.timeline(of: "a", since: now, until: now, limit: 9).isEmpty)
         found.append(
             try reader.walk(GraphQuery(sourceID: "a", depthMax: 2, validAt: now, allowedAgents: ["x"])).isEmpty)
-        found.append(try reader.exportLinks(now: now).isEmpty)
+        for (name, list) in reader.exportLists(now: now, withSubscriptions: true) where name != "archived" {
+            found.append(try list.next(reader, .max).rows.isEmpty)
+        }
         found.append(try reader.stats(now: now).linksCount == 0)
         found.append(try reader.archived(namespace: "n", limit: 9, offset: 0, after: (now, "a")).isEmpty)
         found.append(try reader.archiveCounts().isEmpty)

@@ -247,8 +247,7 @@ import Testing
 
     @Test func `what a filter in memory cannot tell apart does not crowd out what SQL lets pass`() throws {
         let test = try Self.store()
-        let others = (0..<2_000).map { "tag\($0)" }
-        let alike = try #require(others.first { RowDirectory.tagBit($0) == RowDirectory.tagBit("wanted") })
+        let alike = try tagAlike("wanted")
         try test.apply(
             (0..<400).map { number in
                 Self.storing(

@@ -197,8 +197,7 @@ import Testing
         throws
     {
         let test = try DefaultRecallTests.store()
-        let alike = try #require(
-            (0..<2_000).map { "tag\($0)" }.first { RowDirectory.tagBit($0) == RowDirectory.tagBit("wanted") })
+        let alike = try tagAlike("wanted")
         func store(_ count: Int, _ name: String, _ content: String, tags: [String] = []) throws {
             try test.apply(
                 (0..<count).map { number in

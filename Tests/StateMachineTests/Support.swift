@@ -144,3 +144,9 @@ struct SeededGenerator: RandomNumberGenerator {
         return mixed ^ (mixed >> 31)
     }
 }
+
+/// Another tag that the filter in memory takes for this one.
+func tagAlike(_ tag: String) throws -> String {
+    let bits = RowDirectory.tagBits(tag)
+    return try #require((0..<2_000_000).lazy.map { "tag\($0)" }.first { RowDirectory.tagBits($0) & bits == bits })
+}

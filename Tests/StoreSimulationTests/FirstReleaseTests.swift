@@ -54,7 +54,7 @@ import Testing
         let found = try store.read { reader throws(StoreError) in
             (
                 memories: try reader.selectLive(now: now).cursor.next(reader, .max).rows,
-                links: try StoreReader.liveLinks(now: now).next(reader, .max).rows,
+                links: try reader.exportLists(now: now, withSubscriptions: false)["links"]?.next(reader, .max).rows,
                 archive: try reader.archived(namespace: nil, limit: 100, offset: 0),
                 pending: try reader.pendingActions(status: nil, limit: 100),
                 search: try reader.search(SearchQuery(text: "lantern"), now: now)
@@ -62,7 +62,8 @@ import Testing
         }
         let memories = try saved("export", "memories").map { $0.encoded() }
         #expect(found.memories.map { JSONValue.object($0.jsonObject).encoded() } == memories)
-        #expect(try saved("export", "links", each: "target_id") == found.links.map(\.targetID))
+        let targets = try (found.links ?? []).compactMap { try JSONValue.parse($0.text)["target_id"]?.stringValue }
+        #expect(try saved("export", "links", each: "target_id") == targets)
         #expect(try saved("archive", "archived", each: "id") == found.archive.map(\.memory.id))
         #expect(try saved("pending", "pending", each: "status") == found.pending.map(\.status))
         #expect(try saved("search", "results", each: "id") == found.search.map(\.id))

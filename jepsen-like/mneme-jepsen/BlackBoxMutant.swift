@@ -21,7 +21,7 @@ struct BlackBoxMutant {
 
     var needsModel: Bool { workload == "meaning" }
 
-    static let all = elections + reads + disks + logs + snapshots + store + promises
+    static let all = elections + reads + disks + logs + snapshots + store + promises + rules
 
     /// Checkpoints come every second or two, and little is kept below them.
     private static let smallLogs = ["--keep-entries", "50", "--checkpoint-bytes", "65536"]
@@ -87,6 +87,8 @@ struct BlackBoxMutant {
         BlackBoxMutant(label: "M75", workload: "memories", faults: ["install"], serveArguments: smallLogs),
         BlackBoxMutant(label: "M76", workload: "policies", faults: []),
     ]
+
+    private static let rules = (80...91).map { BlackBoxMutant(label: "M\($0)", workload: "rules", faults: []) }
 
     private static let store = [
         BlackBoxMutant(label: "M28", workload: "bank", faults: ["kill"]),

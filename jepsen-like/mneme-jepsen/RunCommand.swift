@@ -20,7 +20,7 @@ struct RunCommand: AsyncParsableCommand {
     var database = "mneme"
     @Flag(help: "etcd only: reads that its documentation calls possibly stale.")
     var serializableReads = false
-    @Option(help: ArgumentHelp("A bug of the nodes, which have to be a test build: M01 to M76.", visibility: .hidden))
+    @Option(help: ArgumentHelp("A bug of the nodes, which have to be a test build: M01 to M91.", visibility: .hidden))
     var mutant: String?
     @Option(help: ArgumentHelp("Numbers of the nodes that have it. (default: all)", visibility: .hidden))
     var mutantNodes: String?

@@ -19,13 +19,17 @@ enum GraphRoutes {
     private static let relationDefault = "related_to"
 
     private static func link(_ call: RouteCall) async throws -> APIResponse {
-        let key = try call.body().linkKey(relationDefault: relationDefault)
-        return try await call.operations.link(key, call.caller).answer(201, ["linked": true])
+        let fields = try call.body()
+        let key = try fields.linkKey(relationDefault: relationDefault)
+        return try await call.operations.link(key, call.caller(fields)).answer(201, ["linked": true])
     }
 
     private static func unlink(_ call: RouteCall) async throws -> APIResponse {
-        let key = try call.body().linkKey(relationDefault: relationDefault)
-        let result = try await call.operations.unlink(key, call.caller)
+        // A client may send the link as it has read it, with its time.
+        let fields = try call.understood(body: ["source_id", "target_id", "relation", "created_at"], needsBody: true)
+        let key = try fields.linkKey(relationDefault: relationDefault)
+        let result = try await call.operations.unlink(
+            key, takesEveryRelation: fields.present("relation") == nil, call.caller(fields))
         return result.answer(200, ["deleted": .bool(result.value > 0)])
     }
 
@@ -49,7 +53,7 @@ enum GraphRoutes {
         let fields = try call.body()
         let key = try fields.linkKey()
         let result = try await call.operations.invalidate(
-            key, until: fields.time("valid_until", isEnd: true), call.caller)
+            key, until: fields.time("valid_until", isEnd: true), call.caller(fields))
         let body = json(key).adding("found", .bool(result.value != nil))
         guard let (end, previous) = result.value else { return result.answer(404, body) }
         return result.answer(
@@ -63,7 +67,7 @@ enum GraphRoutes {
         query.limit = try fields.optionalUnsigned("limit") ?? MemoryOperations.graphLimitDefault
         query.allowedAgents = try fields.optionalTexts("allowed_agents")
         query.validAt = try fields.time("valid_at")
-        let steps = try await call.operations.walk(query, call.caller)
+        let steps = try await call.operations.walk(query, call.caller(fields))
         return try await call.answer(
             [
                 "count": .count(steps.value.count), "max_depth": .count(query.depthMax),
@@ -81,7 +85,7 @@ enum GraphRoutes {
         let result = try await call.operations.registerEntity(
             name: name, namespace: namespace, aliases: fields.texts("aliases"),
             metadata: fields.value("metadata")?.objectValue ?? JSONObject(),
-            call.caller.claiming(fields.optionalText("agent_id")))
+            call.caller(fields).claiming(fields.optionalText("agent_id")))
         let (id, isNew, aliases) = result.value
         return result.answer(
             isNew ? 201 : 200,
@@ -92,16 +96,17 @@ enum GraphRoutes {
     }
 
     private static func entity(_ call: RouteCall) async throws -> APIResponse {
-        let found = try await call.operations.entity(
+        let found = try await call.operations.entities(
             alias: call.query.requiredText("alias"), namespace: call.query.text("namespace"), call.caller)
-        let entity = found.value
-        return found.answer(
-            200,
+        func json(_ entity: Entity?) -> JSONValue {
             [
                 "aliases": .strings(entity?.aliases ?? []), "canonical_name": .nullable(entity?.name),
-                "entity_id": .nullable(entity?.id),
-                "found": .bool(entity != nil), "namespace": .nullable(entity?.namespace),
-            ])
+                "entity_id": .nullable(entity?.id), "namespace": .nullable(entity?.namespace),
+            ]
+        }
+        let all = found.value
+        let body = json(all.first).adding("found", .bool(!all.isEmpty))
+        return found.answer(200, body.adding("entities", all.count > 1 ? .array(all.map(json)) : nil))
     }
 
     private static func contradictions(_ call: RouteCall) async throws -> APIResponse {
@@ -111,8 +116,10 @@ enum GraphRoutes {
         let pairs = ListMember(.loaded(found.value.pairs)) {
             $0.value(json($1.key).adding("synthesized", .bool($1.isSynthesized)))
         }
+        let isCut = found.value.memories.continuation != nil || found.value.pairs.count >= MemoryOperations.pairsMax
         return try await call.answer(
-            [:], lists: ["links": pairs, "memories": ListMember(found.value.memories.rows)], at: found.stamp)
+            isCut ? ["truncated": true] : [:],
+            lists: ["links": pairs, "memories": ListMember(found.value.memories.rows)], at: found.stamp)
     }
 
     private static func json(_ key: LinkKey) -> JSONValue {

@@ -1,4 +1,5 @@
 /// Forgetting, consolidating, collecting, and the archive.
+import Forms
 import HTTP
 import JSON
 import Operations
@@ -17,34 +18,36 @@ enum LifecycleRoutes {
 
     private static func forget(_ call: RouteCall) async throws -> APIResponse {
         let request = call.request
-        let asked: (namespace: String?, tier: Tier?, pattern: String?)
         // One SDK sends the conditions as a query without a body.
-        if request.body.isEmpty, !request.bodyExceedsLimit, request.headers["content-type"] == nil,
-            request.rawQuery != nil
-        {
-            asked = try (call.query.text("namespace"), call.query.tier("tier"), call.query.text("pattern"))
-        } else {
-            let fields = try call.body()
-            asked = try (fields.optionalText("namespace"), fields.optionalTier("tier"), fields.optionalText("pattern"))
-        }
+        let isQuery = request.body.isEmpty && request.headers["content-type"] == nil && request.rawQuery != nil
+        let known = ["namespace", "pattern", "tier", "tags", "dry_run"]
+        let fields = try call.understood(query: known, body: known, needsBody: !isQuery, refusesNull: true)
+        func text(_ key: String) throws -> String? { try fields.optionalText(key) ?? call.query.text(key) }
+        let isList = fields.value("tags")?.arrayValue != nil
+        let tags: [String]? = isList ? try fields.texts("tags") : try text("tags").map { [$0] }
+        if tags?.isEmpty == true { throw APIFailure.bad("tags is empty: name one, or leave it out") }
+        let (tier, isDryRun) = try (fields.optionalTier("tier") ?? call.query.tier("tier"), call.isDryRun(fields))
         let result = try await call.operations.forget(
-            namespace: asked.namespace, tier: asked.tier, pattern: asked.pattern, call.caller)
-        return result.answer(200, ["deleted": .count(result.value)])
+            namespace: text("namespace"), tier: tier, pattern: text("pattern"), tags: tags ?? [], isDryRun: isDryRun,
+            call.caller(fields))
+        return result.answer(counting: "deleted", isDryRun: isDryRun)
     }
 
     private static func consolidate(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.body()
+        let fields = try call.understood(
+            body: ["ids", "title", "summary", "namespace", "tier", "agent_id"], needsBody: true)
         let ids = try fields.requiredTexts("ids")
         let result = try await call.operations.consolidate(
             ids: ids, title: fields.requiredText("title"), summary: fields.requiredText("summary"),
             namespace: fields.optionalText("namespace"), tier: fields.optionalTier("tier"),
-            call.caller.claiming(fields.optionalText("agent_id")))
+            call.caller(fields).claiming(fields.optionalText("agent_id")))
         return result.answer(201, ["consolidated": .count(ids.count), "id": .string(result.value)])
     }
 
     private static func collect(_ call: RouteCall) async throws -> APIResponse {
-        let result = try await call.operations.collectExpired(call.caller)
-        return result.answer(200, ["expired_deleted": .count(result.value)])
+        let isDryRun = try call.isDryRun(call.understood(query: ["dry_run"], body: ["dry_run"], refusesNull: true))
+        let result = try await call.operations.collectExpired(isDryRun: isDryRun, call.caller)
+        return result.answer(counting: "expired_deleted", isDryRun: isDryRun)
     }
 
     private static func listArchive(_ call: RouteCall) async throws -> APIResponse {
@@ -58,22 +61,29 @@ enum LifecycleRoutes {
     }
 
     private static func archive(_ call: RouteCall) async throws -> APIResponse {
-        let fields = try call.body()
+        let fields = try call.understood(query: ["dry_run"], body: ["ids", "reason", "dry_run"], needsBody: true)
+        let isDryRun = try call.isDryRun(fields)
         let (ids, reason) = try (fields.requiredTexts("ids"), fields.text("reason", default: "archive"))
-        let result = try await call.operations.archive(ids: ids, reason: reason, call.caller)
-        let (archived, missing) = result.value
-        return result.answer(
-            200,
-            [
-                "archived": .strings(archived), "count": .count(archived.count), "missing": .strings(missing),
-                "reason": .string(reason),
-            ])
+        let result = try await call.operations.archive(
+            ids: ids, reason: reason, isDryRun: isDryRun, call.caller(fields))
+        let archived = isDryRun ? [] : result.value.archived
+        var body: JSONValue = [
+            "archived": .strings(archived), "count": .count(archived.count), "missing": .strings(result.value.missing),
+            "reason": .string(reason),
+        ]
+        if isDryRun { body = body.adding("dry_run", true).adding("would_archive", .strings(result.value.archived)) }
+        return result.answer(200, body)
     }
 
     private static func purge(_ call: RouteCall) async throws -> APIResponse {
+        let known = ["older_than_days", "namespace", "dry_run"]
+        let fields = try call.understood(query: known, body: known, refusesNull: true)
+        let days = try fields.optionalInteger32("older_than_days") ?? call.query.integer("older_than_days")
+        let namespace = try fields.optionalText("namespace") ?? call.query.text("namespace")
+        let isDryRun = try call.isDryRun(fields)
         let result = try await call.operations.purgeArchive(
-            olderThanDays: call.query.integer("older_than_days"), call.caller)
-        return result.answer(200, ["purged": .count(result.value)])
+            olderThanDays: days, namespace: namespace, isDryRun: isDryRun, call.caller(fields))
+        return result.answer(counting: "purged", isDryRun: isDryRun)
     }
 
     private static func restore(_ call: RouteCall) async throws -> APIResponse {

@@ -31,8 +31,9 @@ enum MemoryRoutes {
     }
 
     private static func create(_ call: RouteCall) async throws -> APIResponse {
-        let (input, agentID) = try creation(call.body())
-        let result = try await call.operations.store(input, call.caller.claiming(agentID))
+        let fields = try call.body()
+        let (input, agentID) = try creation(fields)
+        let result = try await call.operations.store(input, call.caller(fields).claiming(agentID))
         switch result.value {
         case .waitsForApproval(let pendingID, _):
             return result.answer(202, waiting(.store, pendingID, nil).adding("namespace", .string(input.namespace)))
@@ -84,13 +85,15 @@ enum MemoryRoutes {
         input.expiresAt = try fields.storedTime("expires_at")
         input.metadata = fields.present("metadata")
         let version = try VersionCondition.ifMatch(call.request.headers).expectedVersion
-        let result = try await call.operations.update(id: call.parameter, input, expectedVersion: version, call.caller)
+        let result = try await call.operations.update(
+            id: call.parameter, input, expectedVersion: version, call.caller(fields))
         return APIResponse(200, json: result.value.json, at: result.stamp).tagged(version: result.value.version)
     }
 
     private static func delete(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.understood(query: ["agent_id"], body: ["agent_id"])
         let version = try VersionCondition.ifMatch(call.request.headers).expectedVersion
-        let result = try await call.operations.delete(id: call.parameter, expectedVersion: version, call.caller)
+        let result = try await call.operations.delete(id: call.parameter, expectedVersion: version, call.caller(fields))
         switch result.value {
         case .done: return result.answer(200, ["deleted": true])
         case .waitsForApproval(let pendingID, let id): return result.answer(202, waiting(.delete, pendingID, id))

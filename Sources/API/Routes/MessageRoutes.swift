@@ -60,7 +60,7 @@ enum MessageRoutes {
         let (namespace, limit) = try (fields.optionalText("namespace"), fields.optionalUnsigned("limit"))
         let agent = try fields.optionalText("agent_id")
         let result = try await call.operations.startSession(
-            namespace: namespace, limit: limit, call.caller.claiming(agent))
+            namespace: namespace, limit: limit, call.caller(fields).claiming(agent))
         let start = result.value
         var body: JSONValue = [
             "count": .count(start.memories.count), "mode": "session_start", "session_id": .string(start.id),
@@ -85,8 +85,9 @@ enum MessageRoutes {
         if !names.isEmpty { input.events = names.joined(separator: ",") }
         let result = try await call.operations.subscribe(input, claimant(fields, call))
         let made = result.value
+        let kept = Validation.eventNames(input.events)
         let events: JSONValue =
-            isArray ? .strings(input.events.split(separator: ",").map(String.init)) : .string(input.events)
+            isArray ? .strings(kept) : .string(kept.joined(separator: ","))
         let body: JSONValue = [
             "agent_filter": .nullable(made.agentFilter), "agent_id": .string(made.agentFilter ?? made.createdBy),
             "created_by": .string(made.createdBy), "events": events, "id": .string(made.id),
@@ -96,6 +97,7 @@ enum MessageRoutes {
     }
 
     private static func unsubscribe(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.understood(query: ["id", "namespace", "agent_id"])
         let id = call.parameter.isEmpty ? try call.query.text("id") : call.parameter
         let result = try await call.operations.unsubscribe(
             id: id, namespace: call.query.text("namespace"), call.caller.claiming(call.query.text("agent_id")))

@@ -42,18 +42,20 @@ enum NamespaceRoutes {
     }
 
     private static func setStandard(_ call: RouteCall) async throws -> APIResponse {
-        let input = try StandardInput(JSONBody.json(call.request))
+        let fields = try call.body()
+        let input = try StandardInput(fields)
         guard let namespace = call.parameter.isEmpty ? input.namespace : WrittenText.trimmed(call.parameter) else {
             throw APIFailure.bad("namespace is required")
         }
         let result = try await call.operations.setStandard(
-            of: namespace, memoryID: input.id, parent: input.parent, governance: input.governance, call.caller)
+            of: namespace, memoryID: input.id, parent: input.parent, governance: input.governance, call.caller(fields))
         let body: JSONValue = ["namespace": .string(namespace), "set": true, "standard_id": .string(result.value)]
         return result.answer(
             201, body.adding("parent", input.parent.map { .string($0) }).adding("governance", input.governance))
     }
 
     private static func clearStandard(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.understood(query: ["namespace", "agent_id"])
         guard let namespace = call.parameter.isEmpty ? try call.query.text("namespace") : call.parameter else {
             throw APIFailure.bad("namespace is required")
         }
@@ -82,8 +84,7 @@ private struct StandardInput {
     var parent: String?
     var governance: JSONValue?
 
-    init(_ body: JSONValue) throws(APIFailure) {
-        let outer = try BodyFields(body)
+    init(_ outer: BodyFields) throws(APIFailure) {
         var inner: BodyFields?
         if let nested = outer.value("standard"), !nested.isNull { inner = try BodyFields(nested, place: "standard") }
         func text(_ key: String) throws(APIFailure) -> String? {

@@ -95,7 +95,8 @@ enum SearchRoutes {
         let fields = try call.body()
         let result = try await call.operations.checkDuplicate(
             title: fields.requiredText("title"), content: fields.requiredText("content"),
-            namespace: fields.optionalText("namespace"), threshold: fields.optionalDouble("threshold"), call.caller)
+            namespace: fields.optionalText("namespace"), threshold: fields.optionalDouble("threshold"),
+            call.caller(fields))
         let check = result.value
         let nearest = check.nearest.map { found -> JSONValue in
             let similarity = (Float(found.cosine) * 1_000).rounded() / 1_000

@@ -81,7 +81,11 @@ extension MemoryOperations {
         case .voterUnknown: .denied("approve rejected: voter '\(detail)' is not a registered agent")
         case .notExecuted:
             .failed("approved but execution failed: \(detail); nothing changed and the action is still pending")
-        case .memoryMissing, .notAnEntity, .ownParent, .metadataTooLarge, .stillThere, .notAnAncestor,
+        case .ownRequest: reason(refusal, detail: detail)
+        case .memoryMissing:
+            .notFound(
+                "memory not found: \(detail); nothing was executed, and the action is pending until it is rejected")
+        case .notAnEntity, .ownParent, .metadataTooLarge, .stillThere, .notAnAncestor,
             .tooManySubscriptions, .tooManyTags, .tooManyAliases:
             .denied("approve rejected: \(refusal)")
         }

@@ -17,19 +17,21 @@ private struct Compared {
 extension MemoryOperations {
     private static let candidatesDefault = 50
     /// Synthesized pairs grow with the square of the candidates.
-    private static let pairsMax = 10_000
+    public static let pairsMax = 10_000
 
-    /// - Returns: stored links first, then a pair for every two memories that say something else.
+    /// - Returns: stored links first, then a pair for every two memories that say something else. There may be more
+    ///   when the page has a continuation, or `pairsMax` is reached.
     public func contradictions(
         topic: String?, namespace: String?, limit: Int?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(memories: Page<Memory>, pairs: [ContradictingPair])> {
         if topic == nil, namespace == nil { throw .invalid("topic or namespace is required") }
         try check(namespace.flatMap(Validation.namespace))
-        let query = ListQuery(namespace: namespace, limit: min(limit ?? Self.candidatesDefault, PageLimits.rowsMax))
-        return try await pagedQuery("contradictions", caller) { (reader, now) throws(StoreError) in
+        let usual = topic == nil ? Self.candidatesDefault : PageLimits.rowsMax
+        var query = ListQuery(namespace: namespace, limit: min(limit ?? usual, PageLimits.rowsMax))
+        query.topic = topic
+        return try await pagedQuery("contradictions", caller) { [query] (reader, now) throws(StoreError) in
             var compared: [Compared] = []
             let selection = try reader.select(query, now: now.text).filter(reader) { memory in
-                guard Self.isAbout(memory, topic: topic) else { return false }
                 let digest = SHA256Digest.of(Array(memory.content.utf8))
                 compared.append(Compared(id: memory.id, title: Array(memory.title.utf8), contentDigest: digest))
                 return true
@@ -37,12 +39,6 @@ extension MemoryOperations {
             let pairs = try Self.storedPairs(compared, reader) + Self.synthesizedPairs(compared, hasTopic: topic != nil)
             return try reader.page(selection, limit: query.limit).map { ($0, pairs) }
         }
-    }
-
-    private static func isAbout(_ memory: Memory, topic: String?) -> Bool {
-        guard let topic else { return true }
-        return memory.title.utf8.elementsEqual(topic.utf8)
-            || memory.metadataObject["topic"]?.stringValue.map { $0.utf8.elementsEqual(topic.utf8) } ?? false
     }
 
     private static func storedPairs(

@@ -3,6 +3,7 @@ import JSON
 
 extension MemoryOperations {
     public static let graphLimitDefault = 200
+    private static let namesakesMax = 20
 
     public func link(_ key: LinkKey, _ caller: Caller) async throws(OperationError) -> Stamped<Void> {
         try check(Validation.link(key))
@@ -12,11 +13,15 @@ extension MemoryOperations {
         return committed.with(())
     }
 
-    /// Removes the links of every relation from the source to the target, as v0.6.3 does, and returns their number.
-    public func unlink(_ key: LinkKey, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
+    /// Removes the link, or all from its source to its target, and returns their number.
+    public func unlink(
+        _ key: LinkKey, takesEveryRelation: Bool = false, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Int> {
         try check(Validation.link(key))
-        return try await count(
-            .unlink(UnlinkCommand(sourceID: key.sourceID, targetID: key.targetID)), caller, at: now())
+        var terms = CommandTerms()
+        terms.relation = takesEveryRelation ? nil : key.relation
+        let command = UnlinkCommand(sourceID: key.sourceID, targetID: key.targetID)
+        return try await count(.unlink(command), caller, at: now(), terms: terms)
     }
 
     /// Ends the validity of a link, now unless `until` says otherwise.
@@ -92,14 +97,23 @@ extension MemoryOperations {
         return committed.with((id, isNew, all))
     }
 
+    /// The newest of `entities`.
     public func entity(
         alias: String, namespace: String?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Entity?> {
+        let found = try await entities(alias: alias, namespace: namespace, caller)
+        return found.with(found.value.first)
+    }
+
+    /// All that go by this alias, newest first.
+    public func entities(
+        alias: String, namespace: String?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<[Entity]> {
         guard let alias = WrittenText.trimmed(alias).nonEmpty else { throw .invalid("alias is required") }
         let namespace = namespace?.nonBlank
         try check(namespace.flatMap(Validation.namespace), of: "namespace")
         return try await query("entity", caller, isBrief: true) { (reader, _) throws(StoreError) in
-            try reader.entity(alias: alias, namespace: namespace)
+            try reader.entities(alias: alias, namespace: namespace, limit: Self.namesakesMax)
         }
     }
 }

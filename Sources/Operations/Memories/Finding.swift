@@ -58,7 +58,10 @@ extension MemoryOperations {
             query.late = late
             return try reader.recall(query, now: now.text)
         }
-        if touches, !found.value.hits.isEmpty { service.enqueueTouch(ids: found.value.hits.map(\.memory.id)) }
+        // Being recalled marks a message as read, which only its receiver can do.
+        let inbox = caller.looking(from: asked.asAgent).ownInbox(naming: asked.namespace)
+        let used = found.value.hits.map(\.memory).filter { !MessageRow.isInbox($0.namespace) || $0.namespace == inbox }
+        if touches, !used.isEmpty { service.enqueueTouch(ids: used.map(\.id)) }
         return found
     }
 

@@ -13,12 +13,12 @@ extension MemoryOperations {
 
     /// Removes the memories that meet all given conditions, and returns their number.
     public func forget(
-        namespace: String?, tier: Tier?, pattern: String?, isDryRun: Bool = false, _ caller: Caller
+        namespace: String?, tier: Tier?, pattern: String?, tags: [String] = [], isDryRun: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Int> {
-        if namespace == nil, tier == nil, pattern == nil {
+        if namespace == nil, tier == nil, pattern == nil, tags.isEmpty {
             throw .invalid("at least one of namespace, pattern, or tier is required")
         }
-        try check(namespace.flatMap(Validation.namespace))
+        try check(namespace.flatMap(Validation.namespace) ?? Validation.tags(tags))
         if let pattern, pattern.utf8.count > Self.patternBytesMax {
             throw .invalid("pattern exceeds max size of \(Self.patternBytesMax) bytes")
         }
@@ -27,10 +27,9 @@ extension MemoryOperations {
         let now = now()
         let command = ForgetCommand(
             namespace: namespace, tier: tier, pattern: pattern, archives: options.archivesOnCollect, at: now.text)
-        if isDryRun {
-            return try await query("forget", caller) { (reader, _) throws(StoreError) in try reader.count(command) }
-        }
-        return try await count(.forget(command), caller, at: now)
+        var terms = CommandTerms()
+        (terms.tags, terms.isDryRun) = (tags, isDryRun)
+        return try await count(.forget(command), caller, at: now, terms: terms)
     }
 
     /// Replaces memories by their summary, and returns its id.
@@ -87,27 +86,34 @@ extension MemoryOperations {
 
     /// Nothing is moved when one of the ids is invalid.
     public func archive(
-        ids: [String], reason: String, _ caller: Caller
+        ids: [String], reason: String, isDryRun: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(archived: [String], missing: [String])> {
         if ids.count > Self.archiveIDsMax { throw .invalid("archive limited to \(Self.archiveIDsMax) ids per request") }
         for id in ids { try check(Validation.id(id), of: "id \(Validation.shortened(id))") }
         try check(Validation.archiveReason(reason))
         let now = now()
-        let committed = try await submit(
-            .archive(ArchiveCommand(ids: ids, reason: reason, at: now.text)), caller, at: now)
+        var terms = CommandTerms()
+        terms.isDryRun = isDryRun
+        let command = ArchiveCommand(ids: ids, reason: reason, at: now.text)
+        let committed = try await submit(.archive(command), caller, at: now, mayMissQuorum: isDryRun, terms: terms)
         guard case .archived(let archived, let missing) = committed.outcome else { throw refusal(committed) }
         return committed.with((archived, missing))
     }
 
     /// - Parameter days: nil empties the archive.
-    public func purgeArchive(olderThanDays days: Int?, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
+    public func purgeArchive(
+        olderThanDays days: Int?, namespace: String? = nil, isDryRun: Bool = false, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Int> {
+        try check(namespace.flatMap(Validation.namespace))
+        var terms = CommandTerms()
+        (terms.namespace, terms.isDryRun) = (namespace, isDryRun)
         if let days, days < 0 { throw .invalid("older_than_days must be >= 0 (got \(days))") }
         let now = now()
         let before = days.map { days in
             let (age, overflow) = Int64(days).multipliedReportingOverflow(by: Self.nanosecondsPerDay)
             return Timestamp.text(nanoseconds: overflow ? .min : Timestamp.difference(now.nanoseconds, age))
         }
-        return try await count(.purge(PurgeCommand(archivedBefore: before)), caller, at: now)
+        return try await count(.purge(PurgeCommand(archivedBefore: before)), caller, at: now, terms: terms)
     }
 
     public func restore(id: String, _ caller: Caller) async throws(OperationError) -> Stamped<String> {

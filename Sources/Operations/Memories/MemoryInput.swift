@@ -41,6 +41,8 @@ public struct CreateInput: Sendable {
 
     public init() {}
 
+    var setsLife: Bool { expiresAt != nil || ttlSeconds != nil }
+
     /// The first failing check, in the order of the contract; nil when all pass.
     func invalidity(nowNanoseconds: Int64) -> String? {
         if let reason = Validation.title(title) { return reason }

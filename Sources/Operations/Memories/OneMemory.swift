@@ -33,7 +33,11 @@ extension MemoryOperations {
         let (target, now) = (try await target(id, caller), now())
         let command = input.command(id: target.id, at: now.text, expectedVersion: expectedVersion)
         let texts = try await texts(after: command, caller)
-        let committed = try await submit(.update(command), caller, at: now, texts: texts)
+        var terms = CommandTerms()
+        if input.tier == .mid, let seconds = options.timeToLive.midSeconds {
+            terms.tierEnd = Timestamp.text(nanoseconds: Timestamp.adding(seconds: seconds, to: now.nanoseconds))
+        }
+        let committed = try await submit(.update(command), caller, at: now, texts: texts, terms: terms)
         try target.checkReached(committed, expectedVersion: expectedVersion)
         guard case .updated(let memory) = committed.outcome else { throw refusal(committed) }
         // The texts differ when this node had not heard of the memory as it was, or somebody else changed it meanwhile.
@@ -121,7 +125,8 @@ extension MemoryOperations {
     /// A write never resolves its prefix on a stale state, whatever the caller accepts for reads.
     private func lookup(_ id: String, _ caller: Caller) async throws(OperationError) -> MemoryLookup {
         try await barrier(.linearizable, caller)
-        return try await read("lookup", caller.detached, isBrief: true) { (reader) throws(StoreError) in
+        let looker = caller.detached.looking(from: caller.asAgent)
+        return try await read("lookup", looker, isBrief: true) { (reader) throws(StoreError) in
             try reader.lookup(id)
         }.value
     }

@@ -29,9 +29,12 @@ extension MemoryOperations {
         let command = input.command(
             id: freshID(), nowNanoseconds: now.nanoseconds, timeToLive: options.timeToLive, agentID: agentID,
             scope: input.scope)
+        var terms = CommandTerms()
+        (terms.setLives, terms.replacesRank) = (input.setsLife ? [command.id] : [], input.replacesRank)
         let committed = try await submit(
             try await governed(.store(command), by: agentID, caller, at: now), caller, at: now,
-            texts: embedding == nil ? [] : [EmbeddedText.of(title: command.title, content: command.content)])
+            texts: embedding == nil ? [] : [EmbeddedText.of(title: command.title, content: command.content)],
+            terms: terms)
         guard case .stored(let id, let version, let isNew) = committed.outcome else {
             return try waiting(committed, .store)
         }
@@ -57,18 +60,21 @@ extension MemoryOperations {
         if inputs.count > Self.bulkItemsMax { throw .invalid("bulk operations limited to \(Self.bulkItemsMax) items") }
         let now = now()
         var (created, errors, commands) = (0, [String](), [StoreCommand]())
+        var terms = CommandTerms()
         for input in inputs {
             if let reason = input.invalidity(nowNanoseconds: now.nanoseconds) {
                 errors.append("\(input.title): \(reason)")
                 continue
             }
+            let id = freshID()
+            if input.setsLife { terms.setLives.append(id) }
             commands.append(
                 input.command(
-                    id: freshID(), nowNanoseconds: now.nanoseconds, timeToLive: options.timeToLive, agentID: nil,
+                    id: id, nowNanoseconds: now.nanoseconds, timeToLive: options.timeToLive, agentID: nil,
                     scope: nil))
         }
         guard !commands.isEmpty else { return Stamped(value: (0, errors)) }
-        let committed = try await submit(.storeBatch(commands), caller, at: now, mayMissQuorum: true)
+        let committed = try await submit(.storeBatch(commands), caller, at: now, mayMissQuorum: true, terms: terms)
         guard case .storedBatch(let outcomes) = committed.outcome else { throw refusal(committed) }
         for (position, outcome) in outcomes.enumerated() {
             if case .stored(let id, _, _) = outcome {

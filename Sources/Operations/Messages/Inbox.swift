@@ -1,5 +1,5 @@
-/// Messages between agents, and what an agent is given when it starts. A message is a memory, and only recall marks it
-/// as read.
+/// Messages between agents, and what an agent is given when it starts. A message is a memory, and only a recall by
+/// its receiver marks it as read.
 import JSON
 
 public struct SentMessage: Sendable {
@@ -15,19 +15,22 @@ public struct SessionStart: Sendable {
     public var standards: [Memory]
 }
 
+extension Caller {
+    /// Clients of v0.6.3 give no name when they recall. They are taken for the owner of the inbox that they ask for.
+    func ownInbox(naming namespace: String?) -> String? { saidName.map(MessageRow.inbox) ?? namespace ?? asAgent }
+}
+
 extension MemoryOperations {
     private static let inboxDefault = 50
     private static let inboxMax = 500
     private static let sessionDefault = 10
     private static let sessionMax = 50
 
-    private static func inboxNamespace(of agent: String) -> String { "_messages/\(agent)" }
-
     /// - Parameter priority: is brought into 1 to 10.
     public func notify(
         _ target: String, title: String, payload: String, priority: Int, tier: Tier, _ caller: Caller
     ) async throws(OperationError) -> Stamped<SentMessage> {
-        let namespace = Self.inboxNamespace(of: target)
+        let namespace = MessageRow.inbox(of: target)
         try check(Validation.agentID(target) ?? Validation.title(title))
         try check(Validation.content(payload) ?? Validation.namespace(namespace))
         let (sender, now) = (try agentID(of: caller), now())
@@ -39,6 +42,9 @@ extension MemoryOperations {
             id: freshID(), nowNanoseconds: now.nanoseconds, timeToLive: options.timeToLive, agentID: sender, scope: nil)
         // It goes as a batch of one, because a message never waits for approval.
         let committed = try await submit(.storeBatch([command]), caller, at: now)
+        if case .storedBatch(let outcomes) = committed.outcome, case .denied(let reason)? = outcomes.first {
+            throw OperationError(.denied("notify denied by \(reason)"), at: committed.stamp)
+        }
         guard case .storedBatch(let outcomes) = committed.outcome, case .stored(let id, _, _)? = outcomes.first else {
             throw refusal(committed)
         }
@@ -50,11 +56,12 @@ extension MemoryOperations {
         isUnreadOnly: Bool, limit: Int?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(owner: String, namespace: String, messages: Page<Memory>)> {
         let owner = try agentID(of: caller)
-        let namespace = Self.inboxNamespace(of: owner)
-        let query = ListQuery(namespace: namespace, limit: min(limit ?? Self.inboxDefault, Self.inboxMax))
-        return try await pagedQuery("inbox", caller) { (reader, now) throws(StoreError) in
-            var selection = try reader.select(query, now: now.text)
-            if isUnreadOnly { selection = try selection.filter(reader) { $0.accessCount == 0 } }
+        let namespace = MessageRow.inbox(of: owner)
+        var query = ListQuery(namespace: namespace, limit: min(limit ?? Self.inboxDefault, Self.inboxMax))
+        query.isUnreadOnly = isUnreadOnly
+        return try await pagedQuery("inbox", caller) { [query] (reader, now) throws(StoreError) in
+            // An inbox goes by its owner's name, wherever the owner stands.
+            let selection = try reader.looking(from: nil).select(query, now: now.text).map(MessageRow.asSent)
             return try reader.page(selection, limit: query.limit).map { (owner, namespace, $0) }
         }
     }
@@ -63,9 +70,10 @@ extension MemoryOperations {
         namespace: String?, limit: Int?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<SessionStart> {
         try check(caller.claim.flatMap(Validation.agentID), of: "agent_id")
-        let list = ListQuery(namespace: namespace, limit: min(limit ?? Self.sessionDefault, Self.sessionMax))
+        var list = ListQuery(namespace: namespace, limit: min(limit ?? Self.sessionDefault, Self.sessionMax))
+        list.onlyInbox = caller.ownInbox(naming: namespace) ?? ""
         let id = freshID()
-        return try await query("session", caller) { (reader, now) throws(StoreError) in
+        return try await query("session", caller) { [list] (reader, now) throws(StoreError) in
             var shown = Set<String>()
             let standards = try reader.standards(along: reader.standardChain(of: namespace ?? "*"))
                 .compactMap(\.memory).filter { shown.insert($0.id).inserted }

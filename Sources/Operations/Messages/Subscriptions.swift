@@ -30,7 +30,6 @@ public struct WebhookStanding: Sendable {
 }
 
 extension MemoryOperations {
-    private static let eventsBytesMax = 1_024
     /// So many deliveries of one subscription are counted or shown.
     private static let deliveriesMax = 1_000
 
@@ -48,13 +47,11 @@ extension MemoryOperations {
         }
         try check(made.namespaceFilter.flatMap(Validation.namespace), of: "namespace_filter")
         try check(made.agentFilter.flatMap(Validation.agentID), of: "agent_filter")
-        guard (1...Self.eventsBytesMax).contains(input.events.utf8.count), !Validation.hasControl(input.events) else {
-            throw .invalid("events must be 1 to \(Self.eventsBytesMax) bytes without control characters")
-        }
+        try check(Validation.events(input.events))
         try check(input.url.flatMap { WebhookURL.problem($0) })
         let now = now()
         let command = SubscribeCommand(
-            id: made.id, url: made.url, events: input.events,
+            id: made.id, url: made.url, events: Validation.eventNames(input.events).joined(separator: ","),
             secretHash: input.secret.map { SHA256Digest.of(Array($0.utf8)) } ?? [],
             namespaceFilter: made.namespaceFilter, agentFilter: made.agentFilter, caller: agent, agentRowID: freshID(),
             at: now.text)

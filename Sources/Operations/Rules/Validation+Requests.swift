@@ -11,6 +11,9 @@ extension Validation {
     public static let consolidationMax = 100
     public static let aliasesMax = 1_000
     public static let archiveReasonBytesMax = 1_024
+    static let eventsBytesMax = 1_024
+    /// The names that v0.6.3 declares. Like it, this server sends only the first.
+    private static let knownEvents = [Subscription.storeEvent, "memory_delete", "memory_promote", "*"]
 
     public static func relation(_ relation: String) -> String? {
         if isBlank(relation) { return "relation cannot be empty" }
@@ -53,6 +56,20 @@ extension Validation {
         namespace(standard.namespace) ?? id(standard.memoryID) ?? standard.parent.flatMap(namespace)
     }
 
+    public static func eventNames(_ events: String) -> [String] {
+        events.split(separator: ",").compactMap { WrittenText.trimmed(String($0)).nonEmpty }
+    }
+
+    static func events(_ events: String) -> String? {
+        let names = eventNames(events)
+        guard !names.isEmpty, events.utf8.count <= eventsBytesMax, !hasControl(events) else {
+            return "events must be 1 to \(eventsBytesMax) bytes without control characters"
+        }
+        return names.first { !knownEvents.contains($0) }.map {
+            "unknown event '\(shortened($0))': events must be among \(knownEvents.joined(separator: ", "))"
+        }
+    }
+
     public static func agentType(_ type: String) -> String? {
         if type.isEmpty { return "agent_type cannot be empty" }
         let isNamed = type == "human" || type == "system"
@@ -89,6 +106,7 @@ extension Validation {
     /// A row that comes with its own times and counts.
     ///
     /// - Parameter allowsAnySource: rows of v0.6.3's own miners and curators name sources that its API refuses.
+    ///   Such a row was in a store, where merges may also have given it more tags and metadata than a request can.
     public static func whole(_ memory: Memory, allowsAnySource: Bool = false) -> String? {
         if let reason = id(memory.id) { return reason }
         if let reason = title(memory.title) { return reason }
@@ -101,7 +119,7 @@ extension Validation {
         } else if let reason = source(memory.source) {
             return reason
         }
-        if let reason = tags(memory.tags) { return reason }
+        if let reason = tags(memory.tags, countMax: allowsAnySource ? CommandLimits.tagsMax : tagsMax) { return reason }
         if let reason = priority(memory.priority) { return reason }
         if let reason = confidence(memory.confidence) { return reason }
         guard (0...1_000_000).contains(memory.accessCount) else {
@@ -112,7 +130,8 @@ extension Validation {
         if let text = memory.lastAccessedAt, let reason = timestamp(text, "last_accessed_at") { return reason }
         if let text = memory.expiresAt, let reason = expiresAt(text, nowNanoseconds: nil) { return reason }
         do {
-            return metadata(try JSONValue.parse(memory.metadata))
+            return metadata(
+                try JSONValue.parse(memory.metadata), bytesMax: metadataBytesMax * (allowsAnySource ? 2 : 1))
         } catch {
             return "metadata must be a JSON object"
         }

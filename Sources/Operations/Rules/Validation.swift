@@ -77,8 +77,8 @@ public enum Validation {
         return "invalid source '\(shortened(source))': must be one of \(sources.joined(separator: ", "))"
     }
 
-    public static func tags(_ tags: [String]) -> String? {
-        if tags.count > tagsMax { return "too many tags (max \(tagsMax))" }
+    public static func tags(_ tags: [String], countMax: Int = tagsMax) -> String? {
+        if tags.count > countMax { return "too many tags (max \(countMax))" }
         for tag in tags {
             if isBlank(tag) { return "tags cannot contain empty strings" }
             if trimmed(tag).utf8.count > tagBytesMax || tag.utf8.count > untrimmedBytesMax {
@@ -117,11 +117,11 @@ public enum Validation {
         return nil
     }
 
-    public static func metadata(_ value: JSONValue) -> String? {
+    public static func metadata(_ value: JSONValue, bytesMax: Int = metadataBytesMax) -> String? {
         guard case .object(let object) = value else { return "metadata must be a JSON object" }
         if object.isEmpty { return nil }
-        if object.text.utf8.count > metadataBytesMax {
-            return "metadata exceeds max size of \(metadataBytesMax) bytes"
+        if object.text.utf8.count > bytesMax {
+            return "metadata exceeds max size of \(bytesMax) bytes"
         }
         if depth(value, limit: metadataDepthMax + 1) > metadataDepthMax {
             return "metadata nesting depth exceeds limit of \(metadataDepthMax)"

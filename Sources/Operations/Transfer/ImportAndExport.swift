@@ -1,10 +1,14 @@
 /// Taking all memories out, and taking rows in with their own ids and times.
 
 public struct Export: Sendable {
+    /// The form of v0.6.3, with memories and links alone, counts as 1.
+    public static let formatVersion = 2
+
     public var at: String
     public var count: Int
     public var memories: Rows<Memory>
-    public var links: Rows<Link>
+    /// Links and everything else, by the name of their list.
+    public var lists: [String: Rows<ExportedRow>] = [:]
 }
 
 /// The rows of one import. Each is checked as it is added: one that does not pass is named, and holds up no other.
@@ -15,6 +19,7 @@ public struct ImportBatch: Sendable {
     /// A surface adds here what it could not even decode.
     public var errors: [String] = []
     fileprivate var rows = ImportCommand(at: "")
+    fileprivate var rest = MovedRows()
     private let allowsAnySource: Bool
 
     /// - Parameter allowsAnySource: a database of v0.6.3 has sources that its own API refuses.
@@ -35,26 +40,56 @@ public struct ImportBatch: Sendable {
         rows.archived.append(ImportedArchive(memory: memory, archivedAt: archivedAt, reason: reason))
     }
 
+    public enum LinkList: Sendable { case live, archived, history }
+
     /// Times that are no times and names that name nobody are left out, because the link is worth more than they are.
-    public mutating func add(_ link: ImportedLink) {
+    public mutating func add(_ link: ImportedLink, to list: LinkList = .live) {
         guard passes("link \(link.key.sourceID) -> \(link.key.targetID)", Validation.link(link.key)) else { return }
         func time(_ text: String?) -> String? { text.flatMap { Validation.timestamp($0, "") == nil ? $0 : nil } }
-        rows.links.append(
-            ImportedLink(
-                key: link.key, createdAt: time(link.createdAt), validFrom: time(link.validFrom),
-                validUntil: time(link.validUntil),
-                observedBy: link.observedBy.flatMap { $0.utf8.count <= Validation.agentIDBytesMax ? $0 : nil }))
+        let kept = ImportedLink(
+            key: link.key, createdAt: time(link.createdAt), validFrom: time(link.validFrom),
+            validUntil: time(link.validUntil),
+            observedBy: link.observedBy.flatMap { $0.utf8.count <= Validation.agentIDBytesMax ? $0 : nil })
+        switch list {
+        case .live: rows.links.append(kept)
+        case .archived: rest.archivedLinks.append(kept)
+        case .history: rest.linkHistory.append(kept)
+        }
     }
 
     public mutating func add(_ alias: ImportedAlias) {
         if passes("alias of \(alias.entityID)", Validation.alias(alias)) { rows.aliases.append(alias) }
     }
 
-    public mutating func add(_ standard: ImportedStandard) {
-        let time = Validation.timestamp(standard.updatedAt, "updated_at")
-        if passes("standard of \(standard.namespace)", Validation.standard(standard), time) {
-            rows.standards.append(standard)
+    /// - Parameter steward: who set its policy.
+    public mutating func add(_ standard: ImportedStandard, steward: String? = nil) {
+        let problem = Validation.timestamp(standard.updatedAt, "updated_at") ?? steward.flatMap(Validation.agentID)
+        guard passes("standard of \(standard.namespace)", Validation.standard(standard), problem) else { return }
+        rows.standards.append(standard)
+        if let steward { rest.stewards.append(MovedRows.Pair(standard.namespace, steward)) }
+    }
+
+    public mutating func addSetLife(of id: String, end: String) {
+        if passes("life of \(id)", Validation.id(id), Validation.timestamp(end, "expires_at")) {
+            rest.setLives.append(MovedRows.Pair(id, end))
         }
+    }
+
+    public mutating func add(_ request: MovedRows.Request) { rest.requests.append(request) }
+
+    /// Its address is checked like that of a new one. Its events are not, because earlier builds took any name.
+    public mutating func add(_ subscription: SubscribeCommand) {
+        let isAddressed = !subscription.url.hasPrefix(Subscription.unaddressed)
+        guard
+            passes(
+                "subscription \(subscription.id)", Validation.id(subscription.id),
+                isAddressed ? WebhookURL.problem(subscription.url) : Validation.content(subscription.url),
+                subscription.events.utf8.count > Validation.eventsBytesMax ? "events are too long" : nil,
+                subscription.namespaceFilter.flatMap(Validation.namespace),
+                subscription.agentFilter.flatMap(Validation.agentID), Validation.agentID(subscription.caller),
+                Validation.timestamp(subscription.at, "created_at"))
+        else { return }
+        rest.subscriptions.append(subscription)
     }
 
     private mutating func passes(_ name: String, _ problems: String?...) -> Bool {
@@ -76,18 +111,23 @@ public struct ImportResult: Sendable {
 }
 
 extension MemoryOperations {
-    /// All live memories and the links between them, of one state of the store and of any size.
+    /// One state of the store, of any size. Subscriptions hold signing keys, so only an administrator gets them.
     public func export(_ caller: Caller) async throws(OperationError) -> Stamped<Export> {
         try await pagedQuery("export", caller) { (reader, now) throws(StoreError) in
-            let (selection, linkCursor) = (try reader.selectLive(now: now.text), StoreReader.liveLinks(now: now.text))
+            let selection = try reader.selectLive(now: now.text)
+            let cursors = reader.exportLists(now: now.text, withSubscriptions: caller.rights.contains(.admin))
             let memories = try selection.cursor.next(reader, PageLimits.loadedBytesMax)
-            let links = try linkCursor.next(reader, PageLimits.loadedBytesMax)
-            var export = Export(
-                at: now.text, count: selection.count, memories: .loaded(memories.rows), links: .loaded(links.rows))
-            if memories.rest == nil, links.rest == nil { return export }
+            var export = Export(at: now.text, count: selection.count, memories: .loaded(memories.rows))
+            var (isLoaded, bytesLeft) = (memories.rest == nil, PageLimits.loadedBytesMax)
+            for (name, cursor) in cursors where isLoaded {
+                let (rows, rest) = try cursor.next(reader, bytesLeft)
+                export.lists[name] = .loaded(rows)
+                (isLoaded, bytesLeft) = (rest == nil, bytesLeft - rows.weightBytes)
+            }
+            if isLoaded { return export }
             guard let state = try reader.pin() else { return nil }
             export.memories = .pinned(PinnedRows(cursor: selection.cursor, state: state))
-            export.links = .pinned(PinnedRows(cursor: linkCursor, state: state))
+            export.lists = cursors.mapValues { .pinned(PinnedRows(cursor: $0, state: state)) }
             return export
         }
     }
@@ -99,11 +139,14 @@ extension MemoryOperations {
         let now = now()
         var rows = batch.rows
         rows.at = now.text
-        // A node that has just joined does not know the level yet.
-        if service.featureLevel() < FeatureLevel.changes { try await barrier(.linearizable, caller) }
-        let keepsAll = service.featureLevel() >= FeatureLevel.changes
-        let committed = try await submit(
-            keepsAll ? .mergeRows(MergeRowsCommand(rows: rows, rule: rule)) : .importRows(rows), caller, at: now)
+        if !batch.rest.requests.isEmpty { try caller.require(.approve) }
+        let merge = MergeRowsCommand(rows: rows, rule: rule)
+        var command = Command.moveIn(MoveInCommand(merge, rest: batch.rest))
+        if batch.rest == MovedRows() {
+            let keepsAll = try await hasLevel(FeatureLevel.changes, caller)
+            command = keepsAll || caller.asAgent != nil ? .mergeRows(merge) : .importRows(rows)
+        }
+        let committed = try await submit(command, caller, at: now)
         switch committed.outcome {
         case .merged(let report):
             return committed.with(

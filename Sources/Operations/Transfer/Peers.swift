@@ -32,6 +32,7 @@ extension MemoryOperations {
         _ push: PeerPush, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(report: PushReport, receiver: String)> {
         try caller.require([.write, .approve])
+        try Self.refusePosition(caller)
         try check(Validation.agentID(push.sender), of: "sender_agent_id")
         if let field = push.tooLongField {
             throw .invalid("sync_push limited to \(PeerPush.itemsMax) \(field) per request")
@@ -63,11 +64,16 @@ extension MemoryOperations {
     public func changedMemories(
         since: String?, afterID: String?, limit: Int?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(memories: [Memory], limit: Int)> {
+        try Self.refusePosition(caller)
         let limit = min(limit ?? Self.sinceDefault, StoreReader.limitMax)
         return try await query("memories since", caller) { (reader, _) throws(StoreError) in
             guard let afterID else { return (try reader.memories(updatedAfter: since, limit: limit), limit) }
             return (try reader.memories(updatedSince: since, afterID: afterID, limit: limit), limit)
         }
+    }
+
+    private static func refusePosition(_ caller: Caller) throws(OperationError) {
+        if caller.asAgent != nil { throw .invalid("as_agent cannot be used here: stores sync all that they have") }
     }
 
     /// It is empty without peers, and when the store does not answer.

@@ -23,6 +23,8 @@ final class ApplyContext {
     private(set) var vectors: TextVectors?
     /// Who asked for it, as far as anybody said.
     var caller: String?
+    /// What its request says beyond the command.
+    var terms = CommandTerms()
     /// Whether what is being stored is told to subscribers.
     var isAnnounced = false
     /// The other store that told of what is being applied.
@@ -103,6 +105,7 @@ final class ApplyContext {
             try digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)
             configuration = try keep(configuration: entry.command)
             try migrate(toLevel: level)
+            if level >= FeatureLevel.rules, !meta.hasRules { try addRuleTables() }
             outcome = OutcomeCodec.encode(.none)
         } else if entry.command.isEmpty {
             try digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)
@@ -159,21 +162,33 @@ final class ApplyContext {
         try expireOutcomes()
         vectors = database.hasStandIn(for: .vectors) ? nil : envelope.vectors
         caller = envelope.caller
+        terms = envelope.terms ?? CommandTerms()
         defer {
             vectors = nil
             caller = nil
         }
-        var applier = Applier(context: self)
-        guard let idempotency = envelope.idempotency else {
-            return OutcomeCodec.encode(try envelope.command.accept(&applier))
+        if envelope.terms != nil { try require(level: FeatureLevel.rules) }
+        guard let idempotency = envelope.idempotency else { return try outcome(of: envelope.command) }
+        let owned = meta.hasRules ? idempotency.owned(by: envelope) : idempotency
+        if let earlier = try earlierOutcome(idempotency, owned: owned, knowsOwner: envelope.terms != nil) {
+            return earlier
         }
-        if let earlier = try keptOutcome(idempotency.key) {
-            return earlier.requestDigest == idempotency.requestDigest
-                ? earlier.outcome : OutcomeCodec.encode(.idempotencyMismatch)
-        }
-        let outcome = OutcomeCodec.encode(try envelope.command.accept(&applier))
-        try keepOutcome(idempotency, outcome: outcome)
+        let outcome = try outcome(of: envelope.command)
+        try keepOutcome(envelope.terms == nil ? idempotency : owned, outcome: outcome)
         return outcome
+    }
+
+    private func outcome(of command: Command) throws(StoreError) -> [UInt8] {
+        if let refusal = try refusal(atDoorOf: command) { return OutcomeCodec.encode(refusal) }
+        var applier = Applier(context: self)
+        return OutcomeCodec.encode(try command.accept(&applier))
+    }
+
+    fileprivate func require(level: UInt16) throws(StoreError) {
+        guard level > meta.featureLevel else { return }
+        throw StoreError(
+            doing: "apply index \(index)",
+            message: "its command belongs to feature level \(level), which the cluster has not reached at this index")
     }
 }
 
@@ -181,12 +196,7 @@ private struct Applier: CommandVisitor {
     let context: ApplyContext
 
     func visit<Definition: CommandDefinition>(_ typed: Definition) throws(StoreError) -> Outcome {
-        guard Definition.featureLevel <= context.meta.featureLevel else {
-            throw StoreError(
-                doing: "apply index \(context.index)",
-                message: "its command belongs to feature level \(Definition.featureLevel), which the cluster has not "
-                    + "reached at this index")
-        }
+        try context.require(level: Definition.featureLevel)
         var command = typed
         if context.meta.hasChanges { try command.spellNamespaces(in: context) }
         return try command.apply(in: context)

@@ -4,6 +4,8 @@ enum ApplyLimits {
     static let metadataBytesMax = 65_536
     /// What a command may carry: a union of tags beyond it could not be written again.
     static let tagsMax = CommandLimits.tagsMax
+    /// The same as the API's, and the bound of a union from feature level 4 on.
+    static let memoryTagsMax = 50
     /// One entity has at most this many aliases, however often it is registered.
     static let aliasesMax = 2 * CommandLimits.aliasesMax
     /// Lines of the report of one import.

@@ -6,6 +6,7 @@ extension ApplyContext {
         _ existing: MemoryRow, reason: String, at: String, as kind: ChangeKind
     ) throws(StoreError) {
         try keepInArchive(existing.memory, reason: reason, at: at)
+        try archiveLinks(of: existing.memory.id)
         try remove(existing, as: kind, isArchived: true)
     }
 

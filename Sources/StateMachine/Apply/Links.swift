@@ -23,6 +23,7 @@ extension ApplyContext {
     func unlink(_ key: LinkKey) throws(StoreError) -> Bool {
         guard try validity(of: key) != nil else { return false }
         try remove(.links, key: [.text(key.sourceID), .text(key.targetID), .text(key.relation)])
+        try removeHistory(key.values)
         try record(.unlinked, id: key.sourceID, other: key.targetID, detail: key.relation)
         return true
     }
@@ -60,6 +61,9 @@ extension ApplyContext {
             UNION SELECT source_id, target_id, relation FROM links WHERE target_id = ?1 ORDER BY 1, 2, 3
             """, [.text(id)]
         ) { statement -> [Value] in [.text(statement.text(0)), .text(statement.text(1)), .text(statement.text(2))] }
-        for key in keys { try remove(.links, key: key) }
+        for key in keys {
+            try remove(.links, key: key)
+            try removeHistory(key)
+        }
     }
 }

@@ -18,6 +18,8 @@ extension ApplyContext {
         try removeLinks(of: existing.memory.id)
         try removeStandards(of: existing.memory.id)
         let memory = existing.memory
+        if meta.hasRules { try removeIfPresent(.setLives, key: [.text(memory.id)]) }
+        try forgetPast(of: memory.id)
         try record(kind, id: memory.id, other: memory.namespace, before: isArchived ? nil : memory)
         try recordOtherIDs(kind, of: memory.id)
     }

@@ -14,7 +14,7 @@ struct PendingRow: Hashable {
     var namespace: String
     /// JSON text, for people.
     var payload: String
-    /// The governed command, encoded: what is executed.
+    /// What is executed: the governed command, encoded, and from feature level 4 on its terms behind it.
     var command: [UInt8]
     var requestedBy: String
     var requestedAt: String
@@ -36,6 +36,16 @@ struct PendingRow: Hashable {
 }
 
 extension PendingRow {
+    func request() throws(StoreError) -> (command: GovernedCommand, terms: CommandTerms) {
+        var reader = ByteReader(command)
+        do throws(CodecError) {
+            let queued = try GovernedCommand(from: &reader)
+            return (queued, reader.remaining == 0 ? CommandTerms() : try CommandTerms(from: &reader))
+        } catch {
+            throw StoreError(doing: "read the pending action \(id)", message: "its command does not decode: \(error)")
+        }
+    }
+
     /// Reads the current row of a statement that selected `columns`.
     init(_ statement: Statement) throws(StoreError) {
         guard let action = ActionKind(rawValue: UInt8(truncatingIfNeeded: statement.int64(2))) else {

@@ -71,5 +71,6 @@ extension ApplyContext {
     func removeStandard(_ namespace: String) throws(StoreError) {
         try remove(.standards, key: [.text(namespace)])
         standardsCount -= 1
+        if meta.hasRules { try removeIfPresent(.stewards, key: [.text(namespace)]) }
     }
 }

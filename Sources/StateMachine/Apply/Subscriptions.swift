@@ -67,9 +67,10 @@ public struct Subscription: Hashable, Sendable {
     }
 
     /// Exact names in the list, or everything; filters match exactly.
-    public func wants(_ event: String, namespace: String, agent: String?) -> Bool {
+    /// - Parameter trims: false only for the outbox of feature level 2, whose entries have to replay as they were.
+    public func wants(_ event: String, namespace: String, agent: String?, trims: Bool = true) -> Bool {
         if url.utf8.starts(with: Subscription.unaddressed.utf8) { return false }
-        let names = events.utf8.split(separator: UInt8(ascii: ","))
+        let names = events.utf8.split { $0 == UInt8(ascii: ",") || (trims && $0 <= UInt8(ascii: " ")) }
         guard names.contains(where: { $0.elementsEqual("*".utf8) || $0.elementsEqual(event.utf8) }) else {
             return false
         }
@@ -204,7 +205,7 @@ extension ApplyContext {
         guard subscriptionsCount > 0 else { return }
         let all = try rows("SELECT \(Subscription.columns) FROM subscriptions ORDER BY number", []) { Subscription($0) }
         var place: Int64 = 0
-        for var subscription in all where subscription.wants(event, namespace: namespace, agent: agent) {
+        for var subscription in all where subscription.wants(event, namespace: namespace, agent: agent, trims: false) {
             guard deliveriesCount < ApplyLimits.deliveriesMax else {
                 subscription.failureCount += 1
                 try update(.subscriptions, subscription.values)

@@ -21,6 +21,20 @@ extension ApplyContext {
         try digest.add(.rowRemoved, table, key)
     }
 
+    func has(_ table: Table, key: [Value]) throws(StoreError) -> Bool {
+        try row(table.existsSQL, key) { _ in true } ?? false
+    }
+
+    /// Inserts the row, or replaces the one with its key.
+    func put(_ table: Table, _ values: [Value]) throws(StoreError) {
+        try removeIfPresent(table, key: Array(values.prefix(table.keyCount)))
+        try insert(table, values)
+    }
+
+    func removeIfPresent(_ table: Table, key: [Value]) throws(StoreError) {
+        if try has(table, key: key) { try remove(table, key: key) }
+    }
+
     private func run(_ sql: String, _ values: [Value]) throws(StoreError) {
         let statement = try database.statement(sql)
         defer { statement.reset() }

@@ -36,6 +36,7 @@ public enum Command: Hashable, Sendable {
     case tellTime(TellTimeCommand)
     case mergeRows(MergeRowsCommand)
     case migrateRows(MigrateRowsCommand)
+    case moveIn(MoveInCommand)
 
     func accept<Visitor: CommandVisitor>(_ visitor: inout Visitor) throws(Visitor.Failure) -> Visitor.Answer {
         switch self {
@@ -71,6 +72,7 @@ public enum Command: Hashable, Sendable {
         case .tellTime(let body): try visitor.visit(body)
         case .mergeRows(let body): try visitor.visit(body)
         case .migrateRows(let body): try visitor.visit(body)
+        case .moveIn(let body): try visitor.visit(body)
         }
     }
 
@@ -108,5 +110,6 @@ public enum Command: Hashable, Sendable {
         CommandDecoder(Command.tellTime),
         CommandDecoder(Command.mergeRows),
         CommandDecoder(Command.migrateRows),
+        CommandDecoder(Command.moveIn),
     ]
 }

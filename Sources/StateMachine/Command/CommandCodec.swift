@@ -31,7 +31,9 @@ public enum CommandLimits {
 public enum CommandCodec {
     /// A command begins with its version. This one can say every command, with or without vectors and the name of who
     /// asks; the shorter forms are in `BaselineVersions`.
-    public static let version: UInt8 = 4
+    static let withCaller: UInt8 = 4
+    /// This version has terms behind the name.
+    public static let version: UInt8 = 5
 
     /// - Note: encoding checks nothing. A proposer calls `check` first: a committed command that cannot be decoded
     ///   stops every node.
@@ -44,9 +46,10 @@ public enum CommandCodec {
             writer.text(idempotency.key)
             writer.blob(idempotency.requestDigest)
         }
-        if found == version {
+        if found >= withCaller {
             writer.optional(envelope.vectors) { $1.write(to: &$0) }
             writer.optionalText(envelope.caller)
+            envelope.terms?.write(to: &writer)
         } else {
             envelope.vectors?.write(to: &writer)
         }
@@ -57,7 +60,7 @@ public enum CommandCodec {
     /// The least that can say it, so that what an earlier build proposed keeps its bytes.
     private static func version(of envelope: CommandEnvelope) -> UInt8 {
         let level = envelope.featureLevel
-        if level >= FeatureLevel.changes { return version }
+        if level >= FeatureLevel.changes { return envelope.terms == nil ? withCaller : version }
         return BaselineVersions.least(level: level, hasVectors: envelope.vectors != nil)
     }
 
@@ -87,24 +90,29 @@ public enum CommandCodec {
         }
         var vectors: TextVectors?
         var caller: String?
-        if found == version {
+        if found >= withCaller {
             vectors = try reader.optional("vectors") { reader throws(CodecError) in try TextVectors(from: &reader) }
             caller = try reader.optionalText("caller")
         } else if found == BaselineVersions.withVectors {
             vectors = try TextVectors(from: &reader)
         }
+        let terms = found == version ? try CommandTerms(from: &reader) : nil
         let kindOffset = reader.offset
         let kindByte = try reader.byte("command type")
         guard let decoder = CommandDecoder.byNumber[Int(kindByte)],
-            found == version || BaselineVersions.canSay(found, level: decoder.featureLevel)
+            found >= withCaller || BaselineVersions.canSay(found, level: decoder.featureLevel)
         else {
             throw CodecError(
                 message: "command type \(kindByte) of version \(found) is unknown to this build", offset: kindOffset)
         }
         let command = try decoder.read(&reader)
+        if case .forget(let forget) = command, !forget.hasCondition, terms?.tags.isEmpty ?? true {
+            throw reader.failure("forget: no condition")
+        }
         try reader.finish()
-        let envelope = CommandEnvelope(
+        var envelope = CommandEnvelope(
             timeNanoseconds: time, idempotency: idempotency, command: command, vectors: vectors, caller: caller)
+        envelope.terms = terms
         // One command has one form: equal commands are equal bytes.
         guard version(of: envelope) == found else {
             throw CodecError(message: "command version \(found) is not the least that can say this", offset: 0)

@@ -7,8 +7,10 @@ public struct CommandEnvelope: Hashable, Sendable {
     public var command: Command
     /// These belong to the texts that the command may write, as far as they were computed before it was proposed.
     public var vectors: TextVectors?
-    /// Who asks, for the stream of changes; a claim that decides nothing. nil: what the command itself says.
+    /// Who asks, for policies and the stream of changes; nothing attests it. nil: what the command itself says.
     public var caller: String?
+    /// nil: there are none, or the proposer had not reached feature level 4.
+    public var terms: CommandTerms?
     public init(
         timeNanoseconds: Int64, idempotency: Idempotency? = nil, command: Command, vectors: TextVectors? = nil,
         caller: String? = nil
@@ -22,6 +24,7 @@ public struct CommandEnvelope: Hashable, Sendable {
 
     /// The level of the cluster from which on it may be proposed.
     public var featureLevel: UInt16 {
+        if terms != nil { return max(command.featureLevel, FeatureLevel.rules) }
         let least = caller != nil ? FeatureLevel.changes : vectors != nil ? FeatureLevel.baseline : 0
         return max(command.featureLevel, least)
     }

@@ -6,6 +6,8 @@ public enum FeatureLevel {
     public static let baseline: UInt16 = 2
     /// This level adds the stream of changes, peers, callers, an agreed time, and the promises that apply keeps.
     public static let changes: UInt16 = 3
+    /// This level adds the terms of a request, policy and visibility at every door, set lives, and the past of links.
+    public static let rules: UInt16 = 4
     /// This build follows every level up to this one.
-    public static let max: UInt16 = 3
+    public static let max: UInt16 = 4
 }

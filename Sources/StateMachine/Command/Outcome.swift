@@ -141,4 +141,6 @@ public enum Refusal: UInt8, Sendable, CaseIterable {
     case tooManyTags = 13
     /// `detail` is the limit.
     case tooManyAliases = 14
+    /// `detail` is who asked for the action, and wants to approve it too.
+    case ownRequest = 15
 }

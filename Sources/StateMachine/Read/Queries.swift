@@ -38,6 +38,12 @@ public struct ListQuery: Hashable, Sendable {
     public var agentID: String?
     /// Only what comes behind this row; for pages that neither skip nor repeat.
     public var after: ListPosition?
+    /// The title, or `metadata.topic`.
+    public var topic: String?
+    /// Only what was never recalled.
+    public var isUnreadOnly = false
+    /// Messages are left out, but for those in this namespace.
+    public var onlyInbox: String?
     public init(
         namespace: String? = nil, tier: Tier? = nil, limit: Int = 20, offset: Int = 0, minPriority: Int? = nil,
         since: String? = nil, until: String? = nil, tag: String? = nil, agentID: String? = nil,

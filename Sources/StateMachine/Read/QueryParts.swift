@@ -13,7 +13,9 @@ struct QueryParts {
     private(set) var arguments: [Argument] = []
 
     /// - Parameter condition: one `?` for each argument, in order.
-    mutating func require(_ condition: String, _ arguments: Argument...) {
+    mutating func require(_ condition: String, _ arguments: Argument...) { require(condition, with: arguments) }
+
+    mutating func require(_ condition: String, with arguments: [Argument]) {
         conditions.append(condition)
         self.arguments.append(contentsOf: arguments)
     }
@@ -48,37 +50,6 @@ struct QueryParts {
         let places = variants.map { _ in "?" }.joined(separator: ", ")
         conditions.append("EXISTS (SELECT 1 FROM json_each(memories.tags) WHERE json_each.value IN (\(places)))")
         arguments += variants.map { .text($0) }
-    }
-
-    /// Visibility from a namespace position (semantics §4.3). Below a level means a prefix, which matches ignoring
-    /// ASCII case; the level itself matches exactly.
-    mutating func requireVisible(from position: String) {
-        let levels = NamespacePath.ancestors(position)
-        var alternatives = ["memories.scope = 'collective'"]
-        var texts: [Argument] = []
-        if let own = levels.first {
-            alternatives.append("(memories.scope = 'private' AND memories.namespace = ?)")
-            texts.append(.text(own))
-        }
-        for (scope, level) in zip(["team", "unit", "org"], levels.dropFirst()) {
-            alternatives.append(
-                """
-                (memories.scope = '\(scope)' AND (memories.namespace = ? OR memories.namespace LIKE ? ESCAPE '\\'))
-                """)
-            texts.append(.text(level))
-            texts.append(.text(QueryParts.likeEscaped(level) + "/%"))
-        }
-        conditions.append("(" + alternatives.joined(separator: " OR ") + ")")
-        arguments.append(contentsOf: texts)
-    }
-
-    private static func likeEscaped(_ text: String) -> String {
-        var out = String.UnicodeScalarView()
-        for scalar in text.unicodeScalars {
-            if scalar == "%" || scalar == "_" || scalar == "\\" { out.append("\\") }
-            out.append(scalar)
-        }
-        return String(out)
     }
 }
 

@@ -42,6 +42,10 @@ public struct Selection<Row: WeighedRow>: Sendable {
         return kept
     }
 
+    public func map(_ change: @escaping @Sendable (Row) -> Row) -> Selection {
+        Selection(numbers: numbers) { [load] (reader, number) throws(StoreError) in change(try load(reader, number)) }
+    }
+
     func all(_ reader: StoreReader) throws(StoreError) -> [Row] { try cursor.next(reader, .max).rows }
 }
 
@@ -76,20 +80,6 @@ extension StoreReader {
         let numbers = try pendingNumbers(status: status, limit: limit, before: before)
         return Self.selection(numbers, "SELECT \(PendingRow.columns) FROM pending WHERE number = ?1") {
             (statement) throws(StoreError) in PendingAction(try PendingRow(statement))
-        }
-    }
-
-    /// All links between live memories, by their keys.
-    public static func liveLinks(now: String, after last: Link? = nil) -> RowCursor<Link> {
-        RowCursor { (reader, bytesMax) throws(StoreError) in
-            var (links, bytes) = ([Link](), 0)
-            while bytes < bytesMax {
-                let more = try reader.exportLinks(now: now, after: links.last ?? last)
-                if more.isEmpty { return (links, nil) }
-                bytes += more.weightBytes
-                links += more
-            }
-            return (links, liveLinks(now: now, after: links.last ?? last))
         }
     }
 

@@ -71,6 +71,7 @@ extension StoreReader {
         let names =
             first + Table.ofBaseline.filter { !database.hasStandIn(for: $0) }.map(\.name)
             + (hasChanges ? Table.ofChanges.map(\.name) : [])
-        return names.compactMap { name in Table.keys[name].map { (name, $0) } }
+        let later: [String] = hasRules ? Table.ofRules.map(\.name) : []
+        return (names + later).compactMap { name in Table.keys[name].map { (name, $0) } }
     }
 }

@@ -55,16 +55,20 @@ extension StoreReader {
     /// The links in both directions, oldest first.
     /// - Parameter limit: must be a constant, because each value is a prepared statement of its own.
     public func links(of id: String, limit: Int = StoreReader.linksMax) throws(StoreError) -> [Link] {
+        var ends = QueryParts()
+        ends.requireVisible(from: position, ids: ["source_id", "target_id"])
+        let visible = ends.conditions.map { " AND " + $0 }.joined()
         let statement = try database.statement(
             """
-            SELECT * FROM (SELECT source_id, target_id, relation, created_at FROM links WHERE source_id = ?1
+            SELECT * FROM (SELECT source_id, target_id, relation, created_at FROM links WHERE source_id = ?1\(visible)
                 LIMIT \(limit))
-            UNION SELECT * FROM (SELECT source_id, target_id, relation, created_at FROM links WHERE target_id = ?1
-                LIMIT \(limit))
+            UNION SELECT * FROM (SELECT source_id, target_id, relation, created_at FROM links
+                WHERE target_id = ?1\(visible) LIMIT \(limit))
             ORDER BY 4, 1, 2, 3 LIMIT \(limit)
             """)
         defer { statement.reset() }
         try statement.bind(1, id)
+        try statement.bind(ends.arguments + ends.arguments, from: 2)
         var found: [Link] = []
         while try statement.step() { found.append(Link(statement)) }
         return found
@@ -76,12 +80,14 @@ extension StoreReader {
     ) throws(StoreError) -> [GraphStep] {
         var parts = QueryParts()
         parts.require("links.source_id = ?", .text(sourceID))
+        parts.requireVisible(from: position, ids: ["links.source_id", "links.target_id"])
+        let spans = try spans(from: sourceID)
         parts.require("links.valid_from IS NOT NULL")
         if let since { parts.require("links.valid_from >= ?", .text(since)) }
         if let until { parts.require("links.valid_from <= ?", .text(until)) }
         let statement = try database.statement(
             """
-            SELECT \(GraphStep.columns) FROM links JOIN memories ON \(GraphStep.target) \(parts.whereClause)
+            SELECT \(GraphStep.columns) FROM \(spans) CROSS JOIN memories ON \(GraphStep.target) \(parts.whereClause)
             ORDER BY links.valid_from, links.created_at, links.target_id, links.relation LIMIT ?
             """)
         defer { statement.reset() }
@@ -125,16 +131,29 @@ extension StoreReader {
         return Array(found.prefix(query.limit))
     }
 
+    /// What to select from for the links of a memory together with their earlier spans. Most memories have none.
+    private func spans(from id: String) throws(StoreError) -> String {
+        guard hasRules else { return "links" }
+        let history = try database.statement("SELECT 1 FROM link_history WHERE source_id = ? LIMIT 1")
+        guard try !rows(history, [.text(id)]).isEmpty else { return "links" }
+        return """
+            (SELECT * FROM links UNION ALL
+            SELECT link_history.* FROM link_history JOIN links USING (source_id, target_id, relation)) AS links
+            """
+    }
+
     private func outgoing(_ id: String, _ query: GraphQuery) throws(StoreError) -> [GraphStep] {
         var parts = QueryParts()
         parts.require("links.source_id = ?", .text(id))
+        parts.requireVisible(from: position, ids: ["links.source_id", "links.target_id"])
+        let spans = query.validAt == nil ? "links" : try spans(from: id)
         if let validAt = query.validAt {
             parts.require("links.valid_from <= ?", .text(validAt))
             parts.require("(links.valid_until IS NULL OR links.valid_until > ?)", .text(validAt))
         }
         let statement = try database.statement(
             """
-            SELECT \(GraphStep.columns) FROM links JOIN memories ON \(GraphStep.target) \(parts.whereClause)
+            SELECT \(GraphStep.columns) FROM \(spans) CROSS JOIN memories ON \(GraphStep.target) \(parts.whereClause)
             ORDER BY links.target_id, links.relation LIMIT \(StoreReader.graphStepsMax)
             """)
         defer { statement.reset() }

@@ -54,6 +54,7 @@ extension StoreReader {
     ) throws(StoreError) -> [Int64] {
         var parts = QueryParts()
         if let namespace { parts.require("namespace = ?", .text(namespace)) }
+        parts.requireVisible(from: position, in: .archive)
         if let after {
             parts.require(
                 "(archived_at < ? OR (archived_at = ? AND id > ?))", .text(after.archivedAt), .text(after.archivedAt),
@@ -70,9 +71,12 @@ extension StoreReader {
 
     /// By namespace, largest first.
     public func archiveCounts() throws(StoreError) -> [StoreStats.NamespaceCount] {
+        var parts = QueryParts()
+        parts.requireVisible(from: position, in: .archive)
         let statement = try database.statement(
-            "SELECT namespace, count(*) FROM archive GROUP BY namespace ORDER BY count(*) DESC, namespace")
+            "SELECT namespace, count(*) FROM archive \(parts.whereClause) GROUP BY 1 ORDER BY 2 DESC, 1")
         defer { statement.reset() }
+        try statement.bind(parts.arguments)
         var found: [StoreStats.NamespaceCount] = []
         while try statement.step() {
             found.append(StoreStats.NamespaceCount(namespace: statement.text(0), count: Int(statement.int64(1))))
@@ -85,7 +89,7 @@ extension StoreReader {
     /// Live rows of the agents' namespace by the time of registration; what a row lacks reads as empty.
     public func agents(now: String) throws(StoreError) -> [AgentRegistration] {
         let query = ListQuery(namespace: AgentRow.namespace, limit: StoreReader.limitMax)
-        let found = try list(query, now: now).map { memory in
+        let found = try looking(from: nil).list(query, now: now).map { memory in
             let metadata = memory.metadataObject
             return AgentRegistration(
                 agentID: metadata["agent_id"]?.stringValue ?? "", agentType: metadata["agent_type"]?.stringValue ?? "",
@@ -112,6 +116,7 @@ extension StoreReader {
     func pendingNumbers(status: String?, limit: Int, before: Int64?) throws(StoreError) -> [Int64] {
         var parts = QueryParts()
         if let status { parts.require("status = ?", .text(status)) }
+        parts.requireVisible(from: position, in: .pending)
         if let before { parts.require("number < ?", .integer(before)) }
         let statement = try database.statement(
             "SELECT number FROM pending \(parts.whereClause) ORDER BY number DESC LIMIT ?")
@@ -124,30 +129,41 @@ extension StoreReader {
 
     // MARK: entities
 
-    /// The newest entity with exactly this alias; expired ones still answer to their names.
-    public func entity(alias: String, namespace: String?) throws(StoreError) -> Entity? {
-        let filter = namespace == nil ? "" : "AND memories.namespace = ?2"
-        let found: (id: String, name: String, namespace: String)?
-        do {
-            let statement = try database.statement(
-                """
-                SELECT memories.id, memories.title, memories.namespace FROM aliases JOIN memories
-                ON memories.id COLLATE NOCASE = aliases.entity_id AND memories.id = aliases.entity_id
-                WHERE aliases.alias = ?1 \(filter) ORDER BY memories.created_at DESC, memories.id LIMIT 1
-                """)
-            defer { statement.reset() }
-            try statement.bind(1, alias)
-            if let namespace { try statement.bind(2, namespace) }
-            found = try statement.step() ? (statement.text(0), statement.text(1), statement.text(2)) : nil
+    /// The entities with exactly this alias, newest first; expired ones still answer to their names.
+    public func entities(alias: String, namespace: String?, limit: Int) throws(StoreError) -> [Entity] {
+        var parts = QueryParts()
+        parts.require("aliases.alias = ?", .text(alias))
+        if let namespace { parts.require("memories.namespace = ?", .text(spelled(namespace))) }
+        parts.requireVisible(from: position)
+        let statement = try database.statement(
+            """
+            SELECT memories.id, memories.title, memories.namespace
+            FROM aliases CROSS JOIN memories ON \(QueryParts.hasID("aliases.entity_id")) \(parts.whereClause)
+            ORDER BY memories.created_at DESC, memories.id LIMIT ?
+            """)
+        defer { statement.reset() }
+        try statement.bind(parts.arguments + [.integer(StoreReader.limit(limit))])
+        var found: [Entity] = []
+        while try statement.step() {
+            let id = statement.text(0)
+            found.append(
+                Entity(id: id, name: statement.text(1), namespace: statement.text(2), aliases: try aliases(of: id)))
         }
-        guard let found else { return nil }
+        return found
+    }
+
+    public func entity(alias: String, namespace: String?) throws(StoreError) -> Entity? {
+        try entities(alias: alias, namespace: namespace, limit: 1).first
+    }
+
+    private func aliases(of id: String) throws(StoreError) -> [String] {
         let statement = try database.statement(
             "SELECT alias FROM aliases WHERE entity_id = ?1 ORDER BY created_at, alias")
         defer { statement.reset() }
-        try statement.bind(1, found.id)
+        try statement.bind(1, id)
         var aliases: [String] = []
         while try statement.step() { aliases.append(statement.text(0)) }
-        return Entity(id: found.id, name: found.name, namespace: found.namespace, aliases: aliases)
+        return aliases
     }
 
     // MARK: subscriptions
@@ -188,27 +204,16 @@ extension StoreReader {
     func exportOrder(now: String) throws(StoreError) -> [Int64] {
         var parts = QueryParts()
         parts.requireLive(now: now)
+        parts.requireVisible(from: position)
         let statement = try database.statement(
             "SELECT row FROM memories \(parts.whereClause) ORDER BY created_at, id")
         return try rows(statement, parts.arguments)
     }
 
-    /// The next links between live memories.
-    func exportLinks(now: String, after last: Link? = nil) throws(StoreError) -> [Link] {
-        let statement = try database.statement(
-            """
-            SELECT links.source_id, links.target_id, links.relation, links.created_at FROM links
-            CROSS JOIN memories AS source ON source.id COLLATE NOCASE = source_id AND source.id = source_id
-            CROSS JOIN memories AS target ON target.id COLLATE NOCASE = target_id AND target.id = target_id
-            WHERE (source.expires_at IS NULL OR source.expires_at > ?1)
-            AND (target.expires_at IS NULL OR target.expires_at > ?1)
-            AND (source_id, target_id, relation) > (?2, ?3, ?4) ORDER BY 1, 2, 3 LIMIT 500
-            """)
-        defer { statement.reset() }
-        try statement.bind([now, last?.sourceID, last?.targetID, last?.relation].map { .text($0 ?? "") })
-        var found: [Link] = []
-        while try statement.step() { found.append(Link(statement)) }
-        return found
+    /// How many memories a collection would find.
+    public func expiredCount(at now: String) throws(StoreError) -> Int {
+        let statement = try database.statement("SELECT count(*) FROM memories WHERE expires_at < ?")
+        return Int(try rows(statement, [.text(now)]).first ?? 0)
     }
 
     /// Whether anything has expired, so that there is something to collect.

@@ -54,6 +54,7 @@ extension StoreReader {
     /// - Parameter expiredAt: only rows whose expiry is not after this; nil: all.
     private func counts(prefix: String?, expiredAt: String?) throws(StoreError) -> [StoreStats.NamespaceCount] {
         var parts = QueryParts()
+        parts.requireVisible(from: position)
         if let expiredAt { parts.require("expires_at <= ?", .text(expiredAt)) }
         if let prefix {
             // What is below a path sorts between it with a slash and it with the character after the slash.
@@ -95,7 +96,10 @@ extension StoreReader {
     public func standard(of namespace: String) throws(StoreError) -> NamespaceStandard? {
         let namespace = spelled(namespace)
         guard let id = try standardRow(namespace)?.memoryID else { return nil }
-        return NamespaceStandard(namespace: namespace, memoryID: id, memory: try memory(id: id))
+        let memory = try memory(id: id)
+        // Making a memory a standard shows it to all who stand under it.
+        if let position, let memory, !sees(memory), try !standardChain(of: position).contains(namespace) { return nil }
+        return NamespaceStandard(namespace: namespace, memoryID: id, memory: memory)
     }
 
     private func standardRow(_ namespace: String) throws(StoreError) -> (memoryID: String, parent: String?)? {

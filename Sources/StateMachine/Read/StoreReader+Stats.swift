@@ -9,9 +9,12 @@ extension StoreReader {
         var tierCounts: [Int] = Array(repeating: 0, count: Tier.allCases.count)
         var total = 0
         do {
+            var parts = QueryParts()
+            parts.requireVisible(from: position)
             let statement = try database.statement(
-                "SELECT namespace, tier, count(*) FROM memories GROUP BY namespace, tier ORDER BY namespace")
+                "SELECT namespace, tier, count(*) FROM memories \(parts.whereClause) GROUP BY 1, 2 ORDER BY 1")
             defer { statement.reset() }
+            try statement.bind(parts.arguments)
             while try statement.step() {
                 let namespace = statement.text(0)
                 let count = Int(statement.int64(2))
@@ -39,18 +42,24 @@ extension StoreReader {
     }
 
     private func linksCount() throws(StoreError) -> Int {
-        Int(try database.integer("SELECT count(*) FROM links"))
+        var parts = QueryParts()
+        parts.requireVisible(from: position, ids: ["source_id", "target_id"])
+        return try count("links", parts)
+    }
+
+    private func count(_ table: String, _ parts: QueryParts) throws(StoreError) -> Int {
+        let statement = try database.statement("SELECT count(*) FROM \(table) \(parts.whereClause)")
+        return Int(try rows(statement, parts.arguments).first ?? 0)
     }
 
     private func expiring(from now: String) throws(StoreError) -> Int {
         guard let instant = Timestamp.parse(now) else {
             throw StoreError(doing: "count memories", message: "`now` is not a timestamp: \(now)")
         }
-        let statement = try database.statement(
-            "SELECT count(*) FROM memories WHERE expires_at > ?1 AND expires_at <= ?2")
-        defer { statement.reset() }
-        try statement.bind(1, now)
-        try statement.bind(2, Timestamp.text(nanoseconds: Timestamp.adding(seconds: 3_600, to: instant)))
-        return try statement.step() ? Int(statement.int64(0)) : 0
+        let soon = Timestamp.text(nanoseconds: Timestamp.adding(seconds: 3_600, to: instant))
+        var parts = QueryParts()
+        parts.require("expires_at > ? AND expires_at <= ?", .text(now), .text(soon))
+        parts.requireVisible(from: position)
+        return try count("memories", parts)
     }
 }

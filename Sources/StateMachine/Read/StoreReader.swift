@@ -11,6 +11,10 @@ public struct StoreReader {
     let rowsEver: Int64
     /// Whether the tables of feature level 3 are there.
     public let hasChanges: Bool
+    /// Whether those of feature level 4 are.
+    let hasRules: Bool
+    /// See `looking(from:)`.
+    var position: String?
     /// Cuts texts as the text index does; nil while that is the former one.
     let cutter: WordCutter?
     let index: RecallIndex
@@ -30,6 +34,7 @@ public struct StoreReader {
         self.rowsEver = meta.nextRow - 1
         database.schemaVersion = meta.schemaVersion
         self.hasChanges = meta.hasChanges
+        self.hasRules = meta.hasRules
         self.cutter = meta.hasWords ? database.cutter : nil
     }
 
@@ -42,14 +47,23 @@ public struct StoreReader {
         return try statement.step() ? MemoryRow(statement).memory : nil
     }
 
-    /// Exact id first, then a prefix, ignoring ASCII case; nothing in it is a wildcard.
+    /// Exact id first, then a prefix, ignoring ASCII case; nothing in it is a wildcard. What was a whole id once is no
+    /// prefix, or a repeated deletion of `note-1` would take `note-10`.
     public func lookup(_ idOrPrefix: String) throws(StoreError) -> MemoryLookup {
-        if let exact = try memory(id: idOrPrefix) { return .found(exact) }
+        if let exact = try memory(id: idOrPrefix) { return sees(exact) ? .found(exact) : .notFound }
         guard !idOrPrefix.isEmpty else { return .notFound }
         let ids = try ids(withPrefix: idOrPrefix)
-        guard let first = ids.first else { return .notFound }
+        guard let first = ids.first, try !wasID(idOrPrefix) else { return .notFound }
         if ids.count > 1 { return .ambiguous(ids) }
         return try memory(id: first).map { .found($0) } ?? .notFound
+    }
+
+    private func wasID(_ id: String) throws(StoreError) -> Bool {
+        var tables = [Table.archive]
+        if hasChanges { tables.append(.tombstones) }
+        if hasRules { tables.append(.formerIDs) }
+        for table in tables where try !rows(database.statement(table.existsSQL), [.text(id)]).isEmpty { return true }
+        return false
     }
 
     /// Walks the case-insensitive index from the prefix on until ids no longer begin with it.
@@ -62,6 +76,7 @@ public struct StoreReader {
         while ids.count < StoreReader.ambiguousIDsMax, try statement.step() {
             let id = statement.text(0)
             guard StoreReader.begins(id, with: prefix) else { break }
+            if position != nil, try memory(id: id).map(sees) != true { continue }
             ids.append(id)
         }
         return ids
@@ -88,6 +103,14 @@ public struct StoreReader {
             namespace: query.namespace.map(spelled), tier: query.tier, minPriority: query.minPriority,
             since: query.since,
             until: query.until, tag: query.tag, agentID: query.agentID)
+        parts.requireVisible(from: position)
+        if query.isUnreadOnly { parts.require("access_count = 0") }
+        if let inbox = query.onlyInbox { parts.require("(\(MessageRow.isNoneSQL) OR namespace = ?)", .text(inbox)) }
+        if let topic = query.topic {
+            parts.require(
+                "(title = ? OR (instr(metadata, '\"topic\"') AND json_extract(metadata, '$.topic') = ?))", .text(topic),
+                .text(topic))
+        }
         if let after = query.after {
             parts.require(
                 // The first condition is implied; it is what the index can seek by.

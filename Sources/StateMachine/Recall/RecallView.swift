@@ -4,7 +4,7 @@
 import VectorIndex
 
 struct RecallView {
-    let directory: RowDirectory
+    var directory: RowDirectory
     let vectors: RowVectors?
     /// All rows that have none; empty when there are many.
     var awaiting: [Int64] = []
@@ -105,7 +105,7 @@ struct RecallView {
     }
 
     /// Every row that may pass, once.
-    private func eachPassing(_ filter: RowFilter, _ body: (Int64) -> Void) {
+    func eachPassing(_ filter: RowFilter, _ body: (Int64) -> Void) {
         let isListed = share(filter) <= Search.listedShareMax
         guard isListed, let namespaces = filter.namespaces else {
             return directory.eachRow { row, packed in if filter.passes(packed) { body(row) } }

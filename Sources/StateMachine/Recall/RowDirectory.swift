@@ -2,7 +2,7 @@
 /// about each candidate would cost more than the search.
 ///
 /// The directory holds these facts packed by row number, and knows which rows are neighbours in a namespace. It may
-/// pass a row that SQL would not (times are cut to seconds, tags to one bit each), because SQL checks every row that
+/// pass a row that SQL would not (times are cut to seconds, tags to three bits each), because SQL checks every row that
 /// leaves. It must never keep back a row that SQL would pass.
 struct RowDirectory {
     struct Packed: RowValue {
@@ -16,7 +16,7 @@ struct RowDirectory {
         /// `SortableTime`; `unknown` for texts without one, and for rows that never expire.
         var created: UInt64 = RowDirectory.unknown
         var expires: UInt64 = RowDirectory.unknown
-        /// One bit for each tag.
+        /// Three bits for each tag.
         var tagBits: UInt64 = 0
         var version: UInt64 = 0
         /// Neighbours in the namespace in the order of rows; 0: none.
@@ -81,7 +81,7 @@ struct RowDirectory {
         packed.scope = RowScope.number(facts.scope)
         packed.created = SortableTime.pack(facts.createdAt) ?? RowDirectory.unknown
         packed.expires = facts.expiresAt.flatMap(SortableTime.pack) ?? RowDirectory.unknown
-        packed.tagBits = facts.tags.reduce(0) { $0 | RowDirectory.tagBit($1) }
+        packed.tagBits = facts.tags.reduce(0) { $0 | RowDirectory.tagBits($1) }
         packed.version = facts.version
         if let old, old.namespace == packed.namespace {
             packed.previous = old.previous
@@ -102,17 +102,24 @@ struct RowDirectory {
         set(row, packed)
     }
 
+    /// No filter passes the row any more. This is for the copy that one question holds.
+    mutating func hide(_ row: Int64) { change(row) { $0.expires = 0 } }
+
     mutating func remove(_ row: Int64) {
         guard packed(row) != nil else { return }
         unlink(row)
         set(row, Packed())
     }
 
-    static func tagBit(_ tag: String) -> UInt64 {
+    static func tagBits(_ tag: String) -> UInt64 {
         // FNV-1a: the same on every node and in every process, though nothing depends on it.
         var hash: UInt64 = 0xcbf2_9ce4_8422_2325
         for byte in ComposedText.of(tag).utf8 { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01b3 }
-        return 1 << (hash >> 58)
+        // The last bytes have hardly reached the high bits yet, and tags often differ only in those.
+        hash = (hash ^ (hash >> 32)) &* 0x9e37_79b9_7f4a_7c15
+        var bits: UInt64 = 0
+        for shift: UInt64 in [46, 52, 58] { bits |= 1 << ((hash >> shift) & 63) }
+        return bits
     }
 
     private mutating func number(for name: String) -> UInt32 {

@@ -19,7 +19,7 @@ struct RowFilter {
         tier = query.tier?.rawValue
         if let text = query.since, let packed = SortableTime.packBound(text) { since = packed }
         if let text = query.until, let packed = SortableTime.packBound(text) { until = packed }
-        for tag in query.tags { tagBits |= RowDirectory.tagBit(tag) }
+        for tag in query.tags { tagBits |= RowDirectory.tagBits(tag) }
         isSelective = tier != nil || since > 0 || until < .max || tagBits != 0
         restrictNamespaces(query, directory)
         if let position = query.asAgent { restrictScopes(position, directory) }
@@ -66,29 +66,13 @@ struct RowFilter {
         scopesByNamespace = scopes
     }
 
-    /// Visibility (semantics §4.3), without regard to case below a level, as SQL's LIKE has it.
     private mutating func restrictScopes(_ position: String, _ directory: RowDirectory) {
         isSelective = true
-        let levels = NamespacePath.ancestors(position)
+        let visibility = Visibility(from: position)
         var scopes = scopesByNamespace ?? [UInt8](repeating: Self.everyScope, count: directory.namespaces.count)
-        let collective: UInt8 = 1 << RowScope.number("collective")
         for (place, facts) in directory.namespaces.enumerated() where scopes[place] != 0 {
-            var visible: UInt8 = collective
-            if let own = levels.first, facts.name.hasSameBytes(as: own) { visible |= 1 << RowScope.number("private") }
-            for (scope, level) in zip(["team", "unit", "org"], levels.dropFirst())
-            where facts.name.hasSameBytes(as: level) || Self.isBelow(facts.name, level) {
-                visible |= 1 << RowScope.number(scope)
-            }
-            scopes[place] &= visible
+            scopes[place] &= visibility.scopes(in: facts.name)
         }
         scopesByNamespace = scopes
-    }
-
-    private static func isBelow(_ name: String, _ level: String) -> Bool {
-        func folded(_ byte: UInt8) -> UInt8 { byte >= 0x41 && byte <= 0x5A ? byte + 0x20 : byte }
-        let name = Array(name.utf8)
-        let level = Array(level.utf8)
-        guard name.count > level.count, name[level.count] == UInt8(ascii: "/") else { return false }
-        return zip(name, level).allSatisfy { folded($0) == folded($1) }
     }
 }

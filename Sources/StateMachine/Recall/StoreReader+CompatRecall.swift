@@ -33,6 +33,14 @@ extension StoreReader {
         var ageDays: Double?
     }
 
+    func compatHits(_ query: RecallQuery, _ view: RecallView, now: String) throws(StoreError) -> [RecallHit] {
+        let found = try verified(compatCandidates(query, view, now: now), query, now: now)
+        // Several times the limit are looked for by meaning, so a few that SQL refuses push nothing out.
+        guard found.hits.count < query.limit, found.refused > query.limit else { return found.hits }
+        let exact = try exactView(view, for: query, now: now)
+        return try verified(compatCandidates(query, exact, now: now), query, now: now).hits
+    }
+
     func compatCandidates(
         _ query: RecallQuery, _ view: RecallView, now: String
     ) throws(StoreError) -> [RecallCandidate] {

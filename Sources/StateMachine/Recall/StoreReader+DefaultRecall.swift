@@ -35,8 +35,6 @@ extension StoreReader {
     enum Bounds {
         /// Candidates by words, and by meaning.
         static let pool = 120
-        /// With so many there are no more, though SQL refuses so many that too few are left.
-        static let poolEnough = 5_000
         /// The best, whose neighbours are looked at.
         static let neighboured = 40
         static let neighbourDistance = 2
@@ -59,7 +57,14 @@ extension StoreReader {
             let candidates = try defaultCandidates(query, view, pool: pool, rareWordsSuffice: isFirst, now: now)
             let found = try verified(candidates, query, now: now)
             let isFull = found.hits.count >= Int(StoreReader.limit(query.limit))
-            if found.refused == 0 || isFull || pool >= Bounds.poolEnough { return found.hits }
+            if found.refused == 0 || isFull { return found.hits }
+            if !isFirst, found.refused >= Bounds.pool {
+                // However large the pool, there may be more such rows in front of the answer.
+                let exact = try exactView(view, for: query, now: now)
+                let passing = try defaultCandidates(query, exact, pool: pool, rareWordsSuffice: false, now: now)
+                return try verified(passing, query, now: now).hits
+            }
+            if !isFirst { return found.hits }
             pool *= 8
             isFirst = false
         }

@@ -32,7 +32,7 @@ extension StoreReader {
             namespace: query.namespace.map(spelled), tier: query.tier, minPriority: query.minPriority,
             since: query.since,
             until: query.until, tag: query.tag, agentID: query.agentID)
-        if let position = query.asAgent { parts.requireVisible(from: position) }
+        parts.requireVisible(from: position ?? query.asAgent.map(spelled))
         let statement = try database.statement(
             """
             SELECT memories.row
@@ -49,6 +49,7 @@ extension StoreReader {
     public func recall(_ query: RecallQuery, now: String) throws(StoreError) -> RecallResult {
         var query = query
         query.namespace = query.namespace.map(spelled)
+        query.asAgent = position ?? query.asAgent.map(spelled)
         if query.ranking == .keyword || index.model == nil { query.vector = nil }
         let isHybrid = query.vector != nil
         let (view, wantedTexts) = try isHybrid ? view(query.late) : (index.view(), [])
@@ -59,7 +60,7 @@ extension StoreReader {
         }
         var hits =
             query.ranking == .compat
-            ? try verified(try compatCandidates(query, view, now: now), query, now: now).hits
+            ? try compatHits(query, view, now: now)
             : try defaultHits(query, view, now: now)
         if query.reach == .ancestors, let namespace = query.namespace, NamespacePath.isHierarchical(namespace) {
             hits = StoreReader.boosted(hits, from: namespace)
@@ -93,8 +94,21 @@ extension StoreReader {
         for tag in query.tags {
             parts.requireTag(tag)
         }
-        if let position = query.asAgent { parts.requireVisible(from: position) }
+        parts.requireVisible(from: query.asAgent)
         return parts
+    }
+
+    /// A view whose filter passes only what SQL passes. It costs a lookup for each row that the filter passed before.
+    func exactView(_ view: RecallView, for query: RecallQuery, now: String) throws(StoreError) -> RecallView {
+        var parts = conditions(of: query, now: now)
+        parts.require("memories.row = ?")
+        let statement = try database.statement("SELECT 1 FROM memories \(parts.whereClause)")
+        var (exact, passing) = (view, [Int64]())
+        view.eachPassing(RowFilter(query, now: now, directory: view.directory)) { passing.append($0) }
+        for row in passing where try rows(statement, parts.arguments + [.integer(row)]).isEmpty {
+            exact.directory.hide(row)
+        }
+        return exact
     }
 
     /// The rows themselves, as far as they are there and pass: the indexes in memory may be a moment ahead or behind, and

@@ -5,57 +5,99 @@
 /// While at most `exactRowsMax` rows were ever stored, the answer is exactly that of v0.6.3: best BM25 first. Beyond,
 /// BM25 would have to score every row that has any word of the title. Then only the newest `recentMatchesMax` matches
 /// are looked at, those of the namespace are ranked by the number of title words they share with the title (newest
-/// first among equals), and older rows are not found.
+/// first among equals), and older rows are not found. Where rows of other namespaces are among those matches, the
+/// namespace's own rows are read as well, so that a busy neighbour does not silence the hint.
 
 extension StoreReader {
     static let exactRowsMax: Int64 = 1_000
     static let recentMatchesMax = 64
+    /// So many titles are read on either side of the new one, in the order of titles.
+    private static let nearTitlesMax = 512
 
     /// Ids of rows of the namespace whose text shares words with `title`; expired rows included.
     public func similarTitles(title: String, namespace: String, limit: Int = 5) throws(StoreError) -> [String] {
         let match = fullTextQuery(title, join: .any, isLoose: true)
+        var own = QueryParts()
+        own.require("memories.namespace = ?", .text(spelled(namespace)))
+        own.requireVisible(from: position)
         return rowsEver <= StoreReader.exactRowsMax
-            ? try bestByRank(match, namespace: namespace, limit: limit)
-            : try bestOfRecent(match, title: title, namespace: namespace, limit: limit)
+            ? try bestByRank(match, among: own, limit: limit)
+            : try bestOfRecent(match, title: title, among: own, limit: limit)
     }
 
-    private func bestByRank(_ match: String, namespace: String, limit: Int) throws(StoreError) -> [String] {
+    private func bestByRank(_ match: String, among own: QueryParts, limit: Int) throws(StoreError) -> [String] {
         let statement = try database.statement(
             """
             SELECT memories.id FROM memories_fts CROSS JOIN memories ON memories.row = memories_fts.rowid
-            WHERE memories_fts MATCH ?1 AND memories.namespace = ?2 ORDER BY memories_fts.rank, memories.id LIMIT ?3
+            \(own.whereClause) AND memories_fts MATCH ? ORDER BY memories_fts.rank, memories.id LIMIT ?
             """)
         defer { statement.reset() }
-        try statement.bind(1, match)
-        try statement.bind(2, namespace)
-        try statement.bind(3, StoreReader.limit(limit))
+        try statement.bind(own.arguments + [.text(match), .integer(StoreReader.limit(limit))])
         var ids: [String] = []
         while try statement.step() { ids.append(statement.text(0)) }
         return ids
     }
 
     private func bestOfRecent(
-        _ match: String, title: String, namespace: String, limit: Int
+        _ match: String, title: String, among own: QueryParts, limit: Int
     ) throws(StoreError) -> [String] {
         let statement = try database.statement(
             """
-            SELECT memories.id, memories.title
-            FROM (SELECT rowid FROM memories_fts WHERE memories_fts MATCH ?1 ORDER BY rowid DESC LIMIT ?3) AS recent
+            SELECT memories.row, memories.title, \(own.conditions.joined(separator: " AND "))
+            FROM (SELECT rowid FROM memories_fts WHERE memories_fts MATCH ? ORDER BY rowid DESC LIMIT ?) AS recent
             CROSS JOIN memories ON memories.row = recent.rowid
-            WHERE memories.namespace = ?2
             """)
         defer { statement.reset() }
-        try statement.bind(1, match)
-        try statement.bind(2, namespace)
-        try statement.bind(3, Int64(StoreReader.recentMatchesMax))
+        try statement.bind(own.arguments + [.text(match), .integer(Int64(StoreReader.recentMatchesMax))])
         let wanted = TitleWords(title)
-        var found: [(id: String, shared: Int, position: Int)] = []
+        var (shared, matches) = ([Int64: Int](minimumCapacity: StoreReader.recentMatchesMax), 0)
         while try statement.step() {
-            let shared = statement.withBytes(1) { wanted.sharedCount(with: $0) }
-            found.append((statement.text(0), shared, found.count))
+            matches += 1
+            guard statement.int64(2) == 1 else { continue }
+            shared[statement.int64(0)] = statement.withBytes(1) { wanted.sharedCount(with: $0) }
         }
-        found.sort { $0.shared == $1.shared ? $0.position < $1.position : $0.shared > $1.shared }
-        return found.prefix(Int(StoreReader.limit(limit))).map(\.id)
+        if matches == StoreReader.recentMatchesMax, shared.count < matches {
+            try addOwnRows(to: &shared, title: title, among: own, limit: limit)
+        }
+        let best = shared.sorted { ($0.value, $0.key) > ($1.value, $1.key) }.prefix(Int(StoreReader.limit(limit)))
+        let name = try database.statement("SELECT id FROM memories WHERE row = ?1")
+        var ids: [String] = []
+        for (row, _) in best {
+            defer { name.reset() }
+            try name.bind(1, row)
+            if try name.step() { ids.append(name.text(0)) }
+        }
+        return ids
+    }
+
+    /// Titles come from their index alone. Texts are read only when too few titles share a word.
+    private func addOwnRows(
+        to shared: inout [Int64: Int], title: String, among own: QueryParts, limit: Int
+    ) throws(StoreError) {
+        let wanted = TitleWords(title)
+        func add(_ sql: String, _ more: [QueryParts.Argument], isTitle: Bool) throws(StoreError) {
+            let statement = try database.statement(sql)
+            defer { statement.reset() }
+            try statement.bind(own.arguments + more)
+            var left = StoreReader.recentMatchesMax / 2
+            while left > 0, try statement.step() {
+                let (row, count) = (statement.int64(0), statement.withBytes(1) { wanted.sharedCount(with: $0) })
+                guard count > 0 else { continue }
+                shared[row] = shared[row] ?? (isTitle ? count : 0)
+                left -= 1
+            }
+        }
+        for side in ["title >= ? ORDER BY title", "title < ? ORDER BY title DESC"] {
+            try add(
+                "SELECT row, title FROM memories \(own.whereClause) AND \(side) LIMIT \(StoreReader.nearTitlesMax)",
+                [.text(title)], isTitle: true)
+        }
+        guard shared.count < limit else { return }
+        try add(
+            """
+            SELECT row, tags || substr(content, 1, 2048) FROM memories \(own.whereClause)
+            ORDER BY priority DESC, updated_at DESC LIMIT \(StoreReader.recentMatchesMax)
+            """, [], isTitle: false)
     }
 }
 

@@ -22,7 +22,7 @@ extension StoreReader {
     public func nearest(
         _ vector: [Float], late: LateVectors = LateVectors(), namespace: String?, now: String
     ) throws(StoreError) -> NearestResult {
-        var query = RecallQuery(context: "", namespace: namespace, limit: 1)
+        var query = RecallQuery(context: "", namespace: namespace, limit: 1, asAgent: position)
         query.reach = .exact
         let (view, wantedTexts) = try view(late)
         guard wantedTexts.isEmpty else { return NearestResult(wantedTexts: wantedTexts) }

@@ -11,7 +11,10 @@ enum Schema {
     static let changesVersion: Int64 = 4
     /// This version has an index of words in every script, and stored rows as feature level 3 writes them (`RowMigration`).
     static let wordsVersion: Int64 = 5
-    static let version = wordsVersion
+    /// The tables of feature level 4 may come while rows are still migrated, so they lead from 4 to 6 or from 5 to 7.
+    static let rulesVersion: Int64 = 6
+    static let rulesAndWordsVersion: Int64 = 7
+    static let version = rulesAndWordsVersion
     /// Bytes. An FTS5 leaf (4050 bytes) fills one page; twice the size measured no faster and writes more per commit.
     static let pageBytes = 4096
 
@@ -95,12 +98,17 @@ struct Meta: Hashable {
     /// Whether the tables of feature level 3 are there.
     var hasChanges: Bool { schemaVersion >= Schema.changesVersion }
     /// Whether the text index has the words of every script.
-    var hasWords: Bool { schemaVersion >= Schema.wordsVersion }
+    var hasWords: Bool { schemaVersion >= Schema.wordsVersion && schemaVersion != Schema.rulesVersion }
+    /// Whether the rules of feature level 4 are in force.
+    var hasRules: Bool { schemaVersion >= Schema.rulesVersion }
     /// Whether apply keeps what somebody was promised where v0.6.3, and the first builds with it, forget it: a life, a
     /// condition, a policy. Earlier entries of a log have to come to the same rows as ever.
     var keepsPromises: Bool { hasChanges }
     /// The level of the commands that can follow.
-    var featureLevel: UInt16 { hasChanges ? FeatureLevel.changes : BaselineSchema.featureLevel(of: schemaVersion) }
+    var featureLevel: UInt16 {
+        if hasRules { return FeatureLevel.rules }
+        return hasChanges ? FeatureLevel.changes : BaselineSchema.featureLevel(of: schemaVersion)
+    }
 
     private static func readConfiguration(_ database: Database) throws(StoreError) -> StoredConfiguration? {
         let statement = try database.statement("SELECT entry_index, bytes FROM configuration")

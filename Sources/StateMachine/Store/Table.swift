@@ -12,6 +12,7 @@ struct Table: Sendable {
     let insertSQL: String
     let updateSQL: String
     let removeSQL: String
+    let existsSQL: String
 
     init(_ number: UInt8, _ name: String, key: [String], _ others: [String]) {
         self.number = number
@@ -24,6 +25,7 @@ struct Table: Sendable {
         insertSQL =
             "INSERT INTO \(name) (\(columns.joined(separator: ", "))) VALUES (\(places.joined(separator: ", ")))"
         updateSQL = "UPDATE \(name) SET \(changes) WHERE \(condition)"
+        existsSQL = "SELECT 1 FROM \(name) WHERE \(condition)"
         removeSQL = "DELETE FROM \(name) WHERE \(condition)"
     }
 
@@ -68,7 +70,7 @@ struct Table: Sendable {
         var keys = [
             "meta": "one", "configuration": "one", "memories": "row", "registers": "key", "sessions": "number",
         ]
-        for table in ofBaseline + ofChanges { keys[table.name] = table.key }
+        for table in ofBaseline + ofChanges + ofRules { keys[table.name] = table.key }
         return keys
     }()
 }

@@ -11,6 +11,8 @@ public struct ApprovalsWorkload: Workload {
     public let summary = "actions are approved late; they do what was asked for, by the rules of that moment"
     private static let memories = "/api/v1/memories"
     private static let agents = ["ada", "bob", "cyd"]
+    /// Who sets the policies, and may therefore move a memory out from under one.
+    private static let steward = [ClientRequest.Header("X-Agent-Id", "sam")]
     private static let lifeSeconds: Int64 = 60
     private static let waitSeconds: Int64 = 3
 
@@ -34,7 +36,7 @@ public struct ApprovalsWorkload: Workload {
     }
 
     private static func setPolicy(_ policy: JSONValue, of namespace: String) -> ClientRequest {
-        .post("/api/v1/namespaces/\(namespace)/standard", ["governance": policy])
+        .post("/api/v1/namespaces/\(namespace)/standard", ["governance": policy], headers: steward)
     }
 
     public func step(_ worker: inout Worker) async {
@@ -128,7 +130,7 @@ public struct ApprovalsWorkload: Workload {
     /// Where the memory is now somebody else decides.
     private static func deleteMoved(_ worker: inout Worker) async {
         guard let deletion = await deletion(isConditional: false, &worker),
-            await worker.tell("move", .with("PUT", deletion.target, ["namespace": "strict"])) != nil
+            await worker.tell("move", .with("PUT", deletion.target, ["namespace": "strict"], headers: steward)) != nil
         else { return }
         await expectRefusal("place", of: "bob", on: deletion, &worker)
         let promise: JSONValue = ["promise": "place", "expects": ["executed": true]]

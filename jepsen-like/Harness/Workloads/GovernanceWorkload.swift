@@ -39,7 +39,7 @@ public struct GovernanceWorkload: Workload {
             let request = ClientRequest.post(
                 "/api/v1/memories",
                 ["title": .string(title), "content": "to be approved", "namespace": .string(Self.namespace)],
-                headers: [.init("X-Agent-Id", "ada")])
+                headers: [.init("X-Agent-Id", "fay")])
             let shown = { (body: JSONValue) -> JSONValue in ["pending": body["pending_id"] ?? .null] }
             let answer = await worker.perform("propose", ["title": .string(title)], shown: shown) {
                 await MnemeDatabase.send(request, on: $0)

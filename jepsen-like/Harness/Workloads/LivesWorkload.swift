@@ -34,11 +34,15 @@ public struct LivesWorkload: Workload {
 
     private static func begin(_ worker: inout Worker) async {
         let number = worker.bed.uniqueNumber()
-        let (word, seconds) = (MemoryWorkload.word(number), worker.dice.pick(lives))
+        let (word, isShort) = (MemoryWorkload.word(number), worker.dice.chance(1, of: 2))
+        // Recalls leave a life alone that was set, so half of them are the usual ones of their tiers.
+        let isSet = worker.dice.chance(1, of: 2)
+        let usual: Int64 = isShort ? 21_600 : 604_800
+        let seconds = isSet ? worker.dice.pick(lives) : usual
         let body: JSONValue = [
             "title": .string("life \(number)"), "content": .string("there is a \(word) in it"),
-            "namespace": .string(namespace), "tier": worker.dice.chance(1, of: 2) ? "mid" : "short",
-            "ttl_secs": .integer(seconds),
+            "namespace": .string(namespace), "tier": isShort ? "short" : "mid",
+            "ttl_secs": isSet ? .integer(seconds) : .null,
         ]
         let promised = UnixSeconds.now + seconds - toleranceSeconds
         guard let id = await worker.tell("store", .post("/api/v1/memories", body))?["id"] else { return }

@@ -12,7 +12,7 @@ extension StoreWorkload {
     private static let relations = ["related_to", "supersedes", "contradicts", "derived_from"]
 
     mutating func tableCommand() -> Command {
-        switch random.next(below: 34) {
+        switch random.next(below: 35) {
         case 0..<5: return .governed(governed())
         case 5..<7:
             return .decide(
@@ -49,6 +49,7 @@ extension StoreWorkload {
         case 31:
             return .mergeRows(MergeRowsCommand(rows: imports(), rule: random.pick(ConflictRule.allCases)))
         case 32: return .migrateRows(MigrateRowsCommand(countMax: 5))
+        case 33: return .moveIn(moveIn())
         default:
             let results = (0..<3).map { place in
                 SettleCommand.Result(
@@ -56,6 +57,35 @@ extension StoreWorkload {
             }
             return .settle(SettleCommand(results: results, at: time()))
         }
+    }
+
+    /// Gives the request a caller and the terms of feature level 4.
+    mutating func addTerms(to envelope: inout CommandEnvelope) {
+        var terms = CommandTerms()
+        terms.setLives = (0..<6).map { _ in id() }
+        terms.replacesRank = random.next(below: 4) == 0
+        terms.isDryRun = random.next(below: 8) == 0
+        if random.next(below: 4) == 0 { terms.position = namespace() }
+        if random.next(below: 2) == 0 {
+            (terms.tags, terms.namespace, terms.relation) = ([word()], namespace(), random.pick(Self.relations))
+        }
+        envelope.terms = terms
+        envelope.caller = random.pick(Self.callers + ["system"])
+    }
+
+    private mutating func moveIn() -> MoveInCommand {
+        var rest = MovedRows()
+        rest.setLives = [MovedRows.Pair(id(), time(plusSeconds: 3_600))]
+        rest.stewards = [MovedRows.Pair(namespace(), random.pick(Self.callers))]
+        rest.archivedLinks = [ImportedLink(key: linkKey())]
+        rest.linkHistory = [ImportedLink(key: linkKey(), validUntil: time())]
+        let pending = PushedPending(
+            request: governed(), memoryID: nil, namespace: namespace(), payload: "{}", status: "pending",
+            decidedBy: nil,
+            decidedAt: nil, votes: [])
+        rest.requests = [MovedRows.Request(pending)]
+        if case .subscribe(let command) = subscription() { rest.subscriptions = [command] }
+        return MoveInCommand(MergeRowsCommand(rows: imports(), rule: .newer), rest: rest)
     }
 
     /// Of what the command writes; now and then of another text, or of another model.

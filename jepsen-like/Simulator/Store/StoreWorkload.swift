@@ -41,6 +41,7 @@ public struct StoreWorkload: Sendable {
         var envelope = CommandEnvelope(
             timeNanoseconds: Self.baseNanoseconds + Int64(sequence) * 1_000_000_000, command: command())
         if includesTables, random.next(below: 2) == 0 { envelope.vectors = vectors(for: envelope.command) }
+        if includesTables, random.next(below: 2) == 0 { addTerms(to: &envelope) }
         if random.next(below: 2) == 0 {
             envelope.idempotency = Idempotency(
                 key: "c\(client)-\(sequence)", requestDigest: [UInt8](repeating: UInt8(sequence & 0xFF), count: 32))

@@ -31,11 +31,11 @@ extension ApplyContext {
         var archived: [String] = []
         var missing: [String] = []
         for id in command.ids {
-            guard let existing = try memory(id: id) else {
+            guard let existing = try visibleMemory(id: id) else {
                 missing.append(id)
                 continue
             }
-            try archive(existing, reason: command.reason, at: command.at, as: .archived)
+            if !terms.isDryRun { try archive(existing, reason: command.reason, at: command.at, as: .archived) }
             archived.append(id)
         }
         return .archived(ids: archived, missing: missing)

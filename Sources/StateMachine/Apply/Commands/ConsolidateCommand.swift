@@ -69,18 +69,24 @@ extension ApplyContext {
             guard let row = try memory(id: id) else { return .refused(.memoryMissing, detail: id) }
             sources.append(row)
         }
+        try freeTitle(command.namespace, command.title, at: command.at, sparing: command.ids)
         if let owner = try memory(alike: command.namespace, command.title)?.memory {
             return .titleTaken(title: command.title, namespace: command.namespace, ownerID: owner.id)
         }
         guard try memory(id: command.id) == nil else { return .idTaken(id: command.id) }
-        let memory = Consolidation.memory(command, of: sources.map(\.memory), version: index)
+        var memory = Consolidation.memory(command, of: sources.map(\.memory), version: index)
+        if meta.hasRules { memory.metadata = Authorship.metadata(ofSummary: memory, of: sources.map(\.memory)) }
         guard memory.metadata.utf8.count <= ApplyLimits.metadataBytesMax else {
             return .refused(.metadataTooLarge, detail: "\(memory.metadata.utf8.count)")
         }
-        guard memory.tags.count <= ApplyLimits.tagsMax else {
-            return .refused(.tooManyTags, detail: "\(ApplyLimits.tagsMax)")
+        let tagsMax = meta.hasRules ? ApplyLimits.memoryTagsMax : ApplyLimits.tagsMax
+        guard memory.tags.count <= tagsMax else { return .refused(.tooManyTags, detail: "\(tagsMax)") }
+        for source in sources {
+            // Other stores are told of a deletion, as v0.6.3 tells it. The way back is here.
+            if meta.hasRules { try keepInArchive(source.memory, reason: "consolidated", at: command.at) }
+            try archiveLinks(of: source.memory.id)
+            try remove(source)
         }
-        for source in sources { try remove(source) }
         try insert(memory)
         return .stored(id: memory.id, version: index, created: true)
     }

@@ -55,8 +55,11 @@ extension ApplyContext {
             return .decided(memoryID: nil, by: command.caller)
         }
         if isTold { return try approve(&row, by: command.caller, command, isTold: true) }
+        // Votes are counted without regard to case, so another spelling is nobody else.
+        let isOwn = row.requestedBy.utf8.map(ASCIIFold.lowercased) == command.caller.utf8.map(ASCIIFold.lowercased)
+        if meta.hasRules, isOwn { return .refused(.ownRequest, detail: command.caller) }
         // The policy as it is now, not as it was when the action was queued.
-        switch try policy(of: namespace(of: row))?.policy.approver ?? .human {
+        switch try policy(of: waitsAtTarget(row) ? row.namespace : namespace(of: row))?.policy.approver ?? .human {
         case .human:
             return try approve(&row, by: command.caller, command)
         case .agent(let agent):
@@ -65,6 +68,12 @@ extension ApplyContext {
         case .consensus(let quorum):
             return try vote(&row, quorum: quorum, command)
         }
+    }
+
+    /// Whether it is a copy that waits for the approver of the namespace where it goes.
+    private func waitsAtTarget(_ row: PendingRow) throws(StoreError) -> Bool {
+        guard meta.hasRules, case .promote(let promotion) = try row.request().command.action else { return false }
+        return promotion.toNamespace.hasSameBytes(as: row.namespace)
     }
 
     /// Finds the namespace where the memory that the action is about is now.
@@ -97,19 +106,16 @@ extension ApplyContext {
     private func approve(
         _ row: inout PendingRow, by decider: String, _ command: DecideCommand, isTold: Bool = false
     ) throws(StoreError) -> Outcome {
-        var reader = ByteReader(row.command)
-        let queued: GovernedCommand
-        do {
-            queued = try GovernedCommand(from: &reader)
-        } catch {
-            throw StoreError(doing: "approve \(row.id)", message: "its command does not decode: \(error)")
-        }
+        let (queued, asked) = try row.request()
+        terms.replacesRank = asked.replacesRank
+        terms.setLives = asked.setLives.isEmpty ? [] : [command.freshID]
         let memoryID: String
         // What it does, the one did who had asked for it.
         caller = queued.caller
         if meta.keepsPromises, !isTold { try keepWhatChanged(since: row, queued.action, at: command.at) }
         switch try execute(queued.action, of: queued.caller, command, asOf: isTold ? row.requestedAt : nil) {
         case .stored(let id, _, _), .deleted(let id), .promoted(let id): memoryID = id
+        case .notFound where meta.hasRules && !isTold: return .refused(.memoryMissing, detail: row.memoryID ?? "")
         case .notFound: memoryID = row.memoryID ?? ""
         case .versionConflict(let current):
             return .refused(.notExecuted, detail: "memory \(current.id) was changed since (version \(current.version))")
@@ -144,8 +150,8 @@ extension ApplyContext {
             _ = try restore(RestoreCommand(id: promote.id, at: at))
             return
         }
-        // Versions are indexes of the log, as the number of what waits is.
-        guard let target, target.version > UInt64(bitPattern: row.number) else { return }
+        // Versions are indexes of the log, as the number of what waits is; what was imported has one below all.
+        guard let target, target.version > UInt64(clamping: row.number) else { return }
         try keepInArchive(target, reason: "changed while an action waited for approval", at: at)
     }
 

@@ -50,9 +50,13 @@ public struct EntityCommand: CommandDefinition {
 extension ApplyContext {
     /// Memory and aliases in one command.
     func registerEntity(_ command: EntityCommand) throws(StoreError) -> Outcome {
+        try freeTitle(command.namespace, command.name, at: command.at)
         let existing = try memory(alike: command.namespace, command.name)?.memory
         if let existing, existing.metadataObject["kind"]?.stringValue != EntityRow.kind {
-            return .refused(.notAnEntity, detail: existing.id)
+            // What has aliases is an entity, whatever was written over its metadata.
+            guard meta.hasRules, try !aliases(of: existing.id).isEmpty else {
+                return .refused(.notAnEntity, detail: existing.id)
+            }
         }
         if existing == nil, try memory(id: command.id) != nil { return .idTaken(id: command.id) }
         let id = existing?.id ?? command.id

@@ -5,7 +5,7 @@ public struct ForgetCommand: CommandDefinition {
 
     public var namespace: String?
     public var tier: Tier?
-    /// Free text of which any word matches.
+    /// Free text of which all words have to match; before feature level 4, any.
     public var pattern: String?
     public var archives: Bool
     public var at: String
@@ -16,6 +16,8 @@ public struct ForgetCommand: CommandDefinition {
         self.archives = archives
         self.at = at
     }
+
+    var hasCondition: Bool { namespace != nil || tier != nil || pattern != nil }
 
     func write(to writer: inout ByteWriter) {
         writer.optionalText(namespace)
@@ -30,7 +32,6 @@ public struct ForgetCommand: CommandDefinition {
         pattern = try reader.optionalText("pattern")
         archives = try reader.bool("archives")
         at = try reader.text("at")
-        guard namespace != nil || tier != nil || pattern != nil else { throw reader.failure("forget: no condition") }
     }
 
     mutating func spellNamespaces(in context: ApplyContext) throws(StoreError) {
@@ -42,37 +43,59 @@ public struct ForgetCommand: CommandDefinition {
 
 extension ApplyContext {
     func forget(_ command: ForgetCommand) throws(StoreError) -> Outcome {
+        var doomed = try matches(of: command)
+        if standardsCount > 0 || terms.position != nil || !terms.tags.isEmpty {
+            let tags = Set(terms.tags.map { Array(ComposedText.of($0).utf8) })
+            for number in exchange(&doomed, with: []) {
+                guard let memory = try memory(row: number)?.memory, try sees(memory),
+                    tags.isSubset(of: memory.tags.map { Array(ComposedText.of($0).utf8) })
+                else { continue }
+                if try isKeptStandard(memory), memory.metadataObject["governance"] != nil { continue }
+                if isGuarded, let refusal = try verdict(onRemoving: memory, by: asker).refusal { return refusal }
+                doomed.append(number)
+            }
+        }
+        for number in doomed where !terms.isDryRun {
+            guard let row = try memory(row: number) else { continue }
+            try drop(
+                row, archives: command.archives, reason: "forget", at: command.at,
+                as: command.archives ? .archived : .deleted)
+        }
+        return .counted(doomed.count)
+    }
+
+    private func matches(of command: ForgetCommand) throws(StoreError) -> [Int64] {
         var conditions: [String] = []
         var values: [Value] = []
         func require(_ condition: String, _ value: Value) {
             values.append(value)
             conditions.append(condition + " ?\(values.count)")
         }
-        if let namespace = command.namespace { require("namespace =", .text(namespace)) }
+        if let namespace = command.namespace {
+            require("namespace =", .text(namespace))
+        } else if meta.hasRules {
+            require("\(MessageRow.isNoneSQL) AND namespace <>", .text(AgentRow.namespace))
+        }
         if let tier = command.tier { require("tier =", .integer(Int64(tier.rawValue))) }
         if let pattern = command.pattern {
             // The index has to hold what this batch wrote before: which rows match must not depend on its bounds.
             try writeText()
-            values.append(
-                .text(
-                    meta.hasWords
-                        ? WordQuery.make(pattern, join: .any, database.cutter)
-                        : FullTextQuery.make(pattern, join: .any)))
-            conditions.append(
-                "row IN (SELECT rowid FROM memories_fts WHERE memories_fts MATCH ?\(values.count))")
+            values.append(.text(textQuery(pattern)))
+            conditions.append("row IN (SELECT rowid FROM memories_fts WHERE memories_fts MATCH ?\(values.count))")
         }
-        let matches = try rows(
-            "SELECT row FROM memories WHERE \(conditions.joined(separator: " AND ")) ORDER BY row", values
-        ) { $0.int64(0) }
-        var count = 0
-        for number in matches {
-            guard let row = try memory(row: number) else { continue }
-            if try isKeptStandard(row.memory), row.memory.metadataObject["governance"] != nil { continue }
-            count += 1
-            try drop(
-                row, archives: command.archives, reason: "forget", at: command.at,
-                as: command.archives ? .archived : .deleted)
+        return try rows("SELECT row FROM memories WHERE \(conditions.joined(separator: " AND ")) ORDER BY row", values)
+        {
+            $0.int64(0)
         }
-        return .counted(count)
+    }
+
+    private func textQuery(_ pattern: String) -> String {
+        var (text, join) = (pattern, FullTextQuery.Join.any)
+        if meta.hasRules {
+            // A search leaves out "not" and "or". In quotes they stay, so "not approved" does not take all that is.
+            let words = pattern.unicodeScalars.split { $0.properties.isWhitespace }
+            (text, join) = (words.map { "\"\(String($0))\"" }.joined(separator: " "), .all)
+        }
+        return meta.hasWords ? WordQuery.make(text, join: join, database.cutter) : FullTextQuery.make(text, join: join)
     }
 }

@@ -76,23 +76,26 @@ extension ApplyContext {
         caller = command.caller
         let target: MemoryRow?
         let namespace: String
+        let judged: Verdict
         switch command.action {
         case .store(let store):
             target = nil
             namespace = store.namespace
+            judged = try verdict(onStoring: store.title, in: namespace, by: command.caller, at: store.at)
         case .delete(let delete):
-            guard let row = try memory(id: delete.id) else { return .notFound }
+            guard let row = try visibleMemory(id: delete.id) else { return .notFound }
             if let expected = delete.expectedVersion, expected != row.memory.version {
                 return .versionConflict(current: row.memory)
             }
             target = row
             namespace = row.memory.namespace
+            judged = try verdict(onRemoving: row.memory, by: command.caller)
         case .promote(let promote):
-            guard let row = try memory(id: promote.id) else { return .notFound }
+            guard let row = try visibleMemory(id: promote.id) else { return .notFound }
             target = row
-            namespace = row.memory.namespace
+            (judged, namespace) = try verdict(on: promote, of: row.memory, by: command.caller)
         }
-        switch try verdict(command.action.kind, in: namespace, caller: command.caller, target: target?.memory) {
+        switch judged {
         case .allow:
             return try perform(command.action, caller: command.caller)
         case .deny(let reason):
@@ -172,6 +175,7 @@ extension ApplyContext {
         }
         var bytes = ByteWriter(capacity: 512)
         command.write(to: &bytes)
+        if meta.hasRules { terms.write(to: &bytes) }
         try insert(
             .pending,
             PendingRow(

@@ -63,7 +63,7 @@ extension ApplyContext {
         var link = link
         link.key.sourceID = report.surviving(link.key.sourceID)
         link.key.targetID = report.surviving(link.key.targetID)
-        for id in [link.key.sourceID, link.key.targetID] where try memory(id: id) == nil {
+        for id in [link.key.sourceID, link.key.targetID] where try visibleMemory(id: id) == nil {
             report.errors.add("link \(link.key.sourceID) -> \(link.key.targetID): there is no memory \(id)")
             return
         }
@@ -86,7 +86,7 @@ extension ApplyContext {
         }
         for row in command.standards where try standard(of: row.namespace) == nil {
             let standard = report.surviving(row.memoryID)
-            guard try memory(id: standard) != nil else {
+            guard try visibleMemory(id: standard) != nil else {
                 report.errors.add("standard of \(row.namespace): there is no memory \(standard)")
                 continue
             }

@@ -26,12 +26,17 @@ public struct MergeRowsCommand: CommandDefinition {
 }
 
 extension ApplyContext {
-    func mergeRows(_ command: MergeRowsCommand) throws(StoreError) -> Outcome {
+    /// - Parameter rest: what else came with these rows.
+    func mergeRows(_ command: MergeRowsCommand, rest: MovedRows? = nil) throws(StoreError) -> Outcome {
         var report = ImportReport()
         for imported in command.rows.memories {
             try merge(imported.memory, command.rule, at: command.rows.at, &report)
         }
-        try takeWhatHangsOn(command.rows, &report)
+        if let rest {
+            try take(rest, with: command.rows, &report)
+        } else {
+            try takeWhatHangsOn(command.rows, &report)
+        }
         var result = report.counts
         result.links = report.links
         result.notes = report.notes.lines
@@ -80,6 +85,9 @@ extension ApplyContext {
         if !isOver, rule == .skip || rule == .newer && isOlder {
             return report.skip(memory, "memory \(standing.id) is here\(isOlder ? " and newer" : "")")
         }
+        if let objection = try objection(toImporting: merged, over: self.isOver(standing, at: at) ? nil : standing) {
+            return report.refuse(memory, objection)
+        }
         try keep(standing, reason: "replaced by an import", at: at)
         try write(merged, over: row)
         report.counts.replaced += 1
@@ -96,10 +104,12 @@ extension ApplyContext {
             if try !isArchived(memory.id) { try keep(memory, reason: "ttl_expired", at: at) }
             return report.skip(memory, "its life ended at \(end); it is in the archive")
         }
+        if let objection = try objection(toImporting: memory, over: nil) { return report.refuse(memory, objection) }
         var fresh = memory
         fresh.version = index
         try unbury(fresh.id)
         try insert(fresh)
+        try restoreLinks(of: fresh.id, at: at)
         report.counts.created += 1
     }
 
@@ -189,6 +199,11 @@ struct ImportReport {
     mutating func skip(_ memory: Memory, _ reason: String) {
         counts.skipped += 1
         notes.add("skipped \(ImportReport.name(memory)): \(reason)")
+    }
+
+    mutating func refuse(_ memory: Memory, _ objection: String) {
+        counts.skipped += 1
+        errors.add("\(memory.id): \(objection)")
     }
 
     private static let titleScalarsMax = 80

@@ -77,10 +77,7 @@ extension ApplyContext {
             """)
         try database.execute("DROP TABLE memories_former")
         try database.execute("ALTER TABLE memories_next RENAME TO memories_fts")
-        try database.execute("UPDATE meta SET schema_version = \(Schema.wordsVersion) WHERE one = 1")
-        meta.schemaVersion = Schema.wordsVersion
-        database.schemaVersion = Schema.wordsVersion
-        try digest.migrated(to: Schema.wordsVersion)
+        try setSchemaVersion(meta.hasRules ? Schema.rulesAndWordsVersion : Schema.wordsVersion)
         try findTextIndexes()
     }
 

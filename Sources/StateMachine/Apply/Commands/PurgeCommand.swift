@@ -32,14 +32,29 @@ extension ApplyContext {
     func purge(_ command: PurgeCommand) throws(StoreError) -> Outcome {
         if let before = command.archivedBefore, !isBelievable(cutOff: before) { return .counted(0) }
         var values: [Value] = [.integer(Int64(command.countMax ?? -1))]
-        var filter = ""
+        var filter = "WHERE 1"
         if let before = command.archivedBefore {
-            filter = "WHERE archived_at < ?2"
+            filter += " AND archived_at < ?2"
             values.append(.text(before))
         }
-        let ids = try rows("SELECT id FROM archive \(filter) ORDER BY id LIMIT ?1", values) { $0.text(0) }
-        for id in ids {
+        if let namespace = terms.namespace {
+            values.append(.text(namespace))
+            filter += " AND namespace = ?\(values.count)"
+        }
+        var ids: [String] = []
+        for id in try rows("SELECT id FROM archive \(filter) ORDER BY id LIMIT ?1", values, { $0.text(0) }) {
+            // Only housekeeping purges in steps, and the age that an operator has set goes before policies.
+            if isGuarded, command.countMax == nil, let memory = try archivedRow(id)?.memory {
+                guard try sees(memory) else { continue }
+                if let refusal = try keepersVerdict(.delete, in: memory.namespace, target: memory).refusal {
+                    return refusal
+                }
+            }
+            ids.append(id)
+        }
+        for id in ids where !terms.isDryRun {
             try remove(.archive, key: [.text(id)])
+            try forgetPast(of: id)
             try record(.purged, id: id)
         }
         return .counted(ids.count)

@@ -115,6 +115,10 @@ extension ApplyContext {
     private func takeWhatOnlyWeTell(_ command: PushCommand, _ report: inout PushReport) throws(StoreError) {
         for key in command.unlinks where try unlink(key) { report.changed += 1 }
         for end in command.invalidations {
+            if meta.hasRules, end.validUntil.hasSameBytes(as: LinkKey.openEnd) {
+                if try reopen(end.key, at: command.at) { report.changed += 1 }
+                continue
+            }
             guard try validUntil(end.key) != .some(end.validUntil) else { continue }
             if case .invalidated = try invalidate(end) { report.changed += 1 }
         }
@@ -176,6 +180,7 @@ extension ApplyContext {
         if let expiry = incoming.expiresAt, !Timestamp.isLater(expiry, than: at) { return }
         try forgetOtherID(incoming.id)
         try insert(incoming.versioned(index))
+        try restoreLinks(of: incoming.id, at: at)
         report.changed += 1
     }
 
@@ -190,6 +195,7 @@ extension ApplyContext {
                 guard end.isTold else { return }
                 // It was restored there before it was deleted, and what was deleted must not be found here.
                 try remove(.archive, key: [.text(id)])
+                try forgetPast(of: id)
                 try record(.purged, id: id)
                 report.changed += 1
             }

@@ -23,10 +23,11 @@ public struct RestoreCommand: CommandDefinition {
 }
 
 extension ApplyContext {
-    /// Back as a permanent memory; its links and its place as a standard are gone.
+    /// Back as a permanent memory; its place as a standard is gone.
     func restore(_ command: RestoreCommand) throws(StoreError) -> Outcome {
         guard var memory = try archivedRow(command.id)?.memory else { return .notFound }
         if try self.memory(id: memory.id) != nil { return .refused(.stillThere, detail: memory.id) }
+        try freeTitle(memory.namespace, memory.title, at: command.at)
         if let owner = try self.memory(namespace: memory.namespace, title: memory.title)?.memory {
             return .titleTaken(title: memory.title, namespace: memory.namespace, ownerID: owner.id)
         }
@@ -37,6 +38,7 @@ extension ApplyContext {
         try unbury(memory.id)
         try insert(memory, as: .restored)
         try remove(.archive, key: [.text(memory.id)])
+        try restoreLinks(of: memory.id, at: command.at)
         return .promoted(id: memory.id)
     }
 }

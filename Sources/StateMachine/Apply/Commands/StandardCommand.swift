@@ -51,7 +51,21 @@ public struct StandardCommand: CommandDefinition {
 }
 
 extension ApplyContext {
-    func setStandard(_ command: StandardCommand) throws(StoreError) -> Outcome {
+    /// What a request leaves out stays as it is: the memory, the parent and the policy.
+    private func completed(_ sent: StandardCommand) throws(StoreError) -> StandardCommand {
+        guard meta.hasRules, let standing = try standard(of: sent.namespace) else { return sent }
+        var command = sent
+        command.memoryID = sent.memoryID ?? standing.memoryID
+        command.parent = sent.parent ?? standing.parent
+        if sent.policy == nil, let id = sent.memoryID, try memory(id: id)?.memory.metadataObject["governance"] == nil {
+            command.policy = try policy(of: sent.namespace)?.policy.json.text
+        }
+        return command
+    }
+
+    func setStandard(_ sent: StandardCommand) throws(StoreError) -> Outcome {
+        let command = try completed(sent)
+        let wasOpen = try policy(of: command.namespace) == nil
         if let parent = command.parent, parent.hasSameBytes(as: command.namespace) {
             return .refused(.ownParent, detail: "")
         }
@@ -65,6 +79,7 @@ extension ApplyContext {
         } else {
             let placeholder = placeholder(command)
             let standing = try self.memory(namespace: placeholder.namespace, title: placeholder.title)?.memory
+            if let standing, let refusal = try refusal(ofMaking: standing, standardBy: command) { return refusal }
             let metadata = standing.map {
                 MetadataFields.keepingAgent(of: $0.metadata, in: placeholder.metadata)
             }
@@ -74,6 +89,7 @@ extension ApplyContext {
             memory = made
         }
         if let refusal = try policyRefusal(command, over: memory.metadata) { return refusal }
+        if let refusal = try refusal(ofMaking: memory, standardBy: command) { return refusal }
         try setPolicy(command, on: memory.id)
         var parent = command.parent
         if parent == nil { parent = try detectedParent(of: command.namespace) }
@@ -81,6 +97,10 @@ extension ApplyContext {
             try makePermanent(row, at: command.at)
         }
         try bindStandard(command.namespace, to: memory.id, parent: parent, at: command.at)
+        if meta.hasRules, wasOpen {
+            try removeIfPresent(.stewards, key: [.text(command.namespace)])
+            if let caller { try insert(.stewards, [.text(command.namespace), .text(caller)]) }
+        }
         return .standardSet(id: memory.id, parent: parent)
     }
 

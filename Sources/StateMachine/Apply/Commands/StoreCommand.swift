@@ -76,9 +76,10 @@ extension ApplyContext {
     /// A store that does not say who asks, as nodes of an earlier build propose it. Its author counts as the caller, so
     /// that a policy holds for it too; what has to be queued is denied, as it has no id to wait under.
     func storeUngoverned(_ command: StoreCommand) throws(StoreError) -> Outcome {
-        guard standardsCount > 0 else { return try store(command) }
-        let author = MetadataFields(metadata: command.metadata).agentID ?? caller ?? ""
-        switch try verdict(.store, in: command.namespace, caller: author, target: nil) {
+        guard standardsCount > 0 || isGuarded else { return try store(command) }
+        let author = MetadataFields(metadata: command.metadata).agentID
+        let agent = (meta.hasRules ? caller ?? author : author ?? caller) ?? ""
+        switch try verdict(onStoring: command.title, in: command.namespace, by: agent, at: command.at) {
         case .allow: return try store(command)
         case .deny(let reason): return .denied(reason: reason)
         case .queue:
@@ -91,15 +92,34 @@ extension ApplyContext {
 
     /// Upsert on (title, namespace).
     func store(_ command: StoreCommand) throws(StoreError) -> Outcome {
-        if let existing = try memory(alike: command.namespace, command.title) {
-            let merged = merge(command, into: existing.memory)
-            try write(merged, over: existing)
-            return .stored(id: merged.id, version: merged.version, created: false)
+        var command = command
+        var held = try memory(alike: command.namespace, command.title)
+        if meta.hasRules, let old = held?.memory {
+            let isOver = try isOver(old, at: command.at)
+            if isOver || MessageRow.isInbox(command.namespace), try row(id: command.id) == nil {
+                try freeTitle(command.namespace, command.title, at: command.at)
+                if !isOver { command = MessageRow.apart(command) }
+                held = try memory(alike: command.namespace, command.title)
+            }
         }
+        if let held { return try store(command, over: held) }
         guard try row(id: command.id) == nil else { return .idTaken(id: command.id) }
         let memory = command.memory(version: index)
         try insert(memory)
+        if terms.setsLife(of: command.id) { try noteLifeSet(memory) }
         return .stored(id: memory.id, version: memory.version, created: true)
+    }
+
+    private func store(_ command: StoreCommand, over existing: MemoryRow) throws(StoreError) -> Outcome {
+        var merged = merge(command, into: existing.memory)
+        if meta.hasRules { merged.expiresAt = try end(after: command, of: existing.memory) }
+        if terms.replacesRank {
+            (merged.priority, merged.confidence) = (command.priority, command.confidence)
+            merged.source = existing.memory.source
+        }
+        try write(merged, over: existing)
+        if terms.setsLife(of: command.id) { try noteLifeSet(merged) }
+        return .stored(id: merged.id, version: merged.version, created: false)
     }
 
     func merge(_ command: StoreCommand, into existing: Memory) -> Memory {
@@ -123,6 +143,10 @@ extension ApplyContext {
             merged.metadata = MetadataFields.keepingPolicy(of: existing.metadata, in: merged.metadata)
         }
         merged.version = index
+        if meta.hasRules {
+            let writer = caller ?? MetadataFields(metadata: command.metadata).agentID
+            merged.metadata = Authorship.metadata(of: merged, over: existing, by: writer)
+        }
         // The same row again, as from a second import, is no change that others have to hear of.
         let isSame =
             merged.content.hasSameBytes(as: existing.content) && merged.source.hasSameBytes(as: existing.source)

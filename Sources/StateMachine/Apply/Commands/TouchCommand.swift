@@ -50,6 +50,10 @@ extension ApplyContext {
             var (after, promotedOrRaised) = TouchRule.touched(
                 before.columns, at: command.at, shortExpiry: shortExpiry, midExpiry: midExpiry, index: index,
                 keepsPromises: meta.keepsPromises)
+            let old = before.columns
+            if !after.expiresAt.hasSameBytes(as: old.expiresAt), try isLifeSet(id: id, end: old.expiresAt) {
+                (after.tier, after.expiresAt, after.updatedAt) = (old.tier, old.expiresAt, old.updatedAt)
+            }
             if after.tier != before.columns.tier { try recordPromotion(id, &after, over: before.columns) }
             try write(after, row: before.row, whole: promotedOrRaised)
             try digest.memoryTouched(row: before.row, after)

@@ -1,4 +1,4 @@
-/// This command removes every link from one memory to another, whatever its relation.
+/// This command removes every link from one memory to another, or the one whose relation its terms name.
 public struct UnlinkCommand: CommandDefinition {
     static let number: UInt8 = 19
     static let featureLevel = FeatureLevel.baseline
@@ -27,10 +27,9 @@ extension ApplyContext {
         let relations = try rows(
             "SELECT relation FROM links WHERE source_id = ?1 AND target_id = ?2 ORDER BY relation",
             [.text(command.sourceID), .text(command.targetID)]
-        ) { $0.text(0) }
+        ) { $0.text(0) }.filter { terms.relation?.hasSameBytes(as: $0) ?? true }
         for relation in relations {
-            try remove(.links, key: [.text(command.sourceID), .text(command.targetID), .text(relation)])
-            try record(.unlinked, id: command.sourceID, other: command.targetID, detail: relation)
+            _ = try unlink(LinkKey(sourceID: command.sourceID, targetID: command.targetID, relation: relation))
         }
         return .counted(relations.count)
     }

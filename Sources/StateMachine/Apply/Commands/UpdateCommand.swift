@@ -86,6 +86,9 @@ extension ApplyContext {
         var updated = existing.memory
         updated.title = command.title ?? updated.title
         updated.namespace = command.namespace ?? updated.namespace
+        if command.title != nil || command.namespace != nil {
+            try freeTitle(updated.namespace, updated.title, at: command.at, sparing: [updated.id])
+        }
         if let owner = try owner(namespace: updated.namespace, title: updated.title), owner.row != existing.row {
             return .titleTaken(title: updated.title, namespace: updated.namespace, ownerID: owner.id)
         }
@@ -103,12 +106,17 @@ extension ApplyContext {
         if let tier = command.tier { updated.tier = Tier.raised(from: updated.tier, to: tier) }
         if let expiry = command.expiresAt {
             updated.expiresAt = expiry.isEmpty || expiry.hasSameBytes(as: "null") ? nil : expiry
+            // A client that sends a memory back as it read it has chosen no end.
+            if !updated.expiresAt.hasSameBytes(as: existing.memory.expiresAt) { try noteLifeSet(updated) }
+        } else if meta.hasRules, let tier = command.tier, tier == .long || updated.tier != existing.memory.tier {
+            updated.expiresAt = try end(of: existing.memory, askedTier: tier, usualEnd: terms.tierEnd)
         }
         if let metadata = command.metadata {
             let merged = MetadataFields.keepingAgent(of: updated.metadata, in: metadata)
             updated.metadata =
                 meta.keepsPromises ? MetadataFields.keepingPolicy(of: updated.metadata, in: merged) : merged
         }
+        if meta.hasRules { updated.metadata = Authorship.metadata(of: updated, over: existing.memory, by: caller) }
         updated.updatedAt = later(command.at, than: existing.memory.updatedAt)
         updated.version = index
         try write(updated, over: existing)

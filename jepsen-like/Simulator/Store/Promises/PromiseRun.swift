@@ -64,7 +64,7 @@ public struct PromiseRun {
         let envelope = CommandEnvelope(
             timeNanoseconds: world.clock(of: node),
             idempotency: key.map { Idempotency(key: $0, requestDigest: [UInt8](repeating: 7, count: 32)) },
-            command: command)
+            command: command, caller: level >= FeatureLevel.rules ? "ada" : nil)
         if key != nil { keyed = keyed.suffix(5) + [envelope] }
         try commit(envelope)
     }
@@ -129,7 +129,9 @@ public struct PromiseRun {
     }
 
     private mutating func ask(_ action: GovernedCommand.Action, _ node: Int) throws {
-        let request = governed(action, node)
+        var request = governed(action, node)
+        // Nobody approves their own, and all three have to be able to vote.
+        request.caller = "dan"
         pending = pending.suffix(6) + [request.pendingID]
         try commit(.governed(request), node: node)
     }

@@ -42,6 +42,9 @@ enum StoreFaults {
         try writer.database.statement("BEGIN IMMEDIATE").run()
         // A node that had applied next to nothing would stop at the first command that wants the newer tables.
         try Migration.run(to: Schema.version, from: writer.context.meta.schemaVersion, in: writer.database)
+        if !writer.context.meta.hasRules {
+            for definition in Table.ruleDefinitions { try writer.database.execute(definition) }
+        }
         try writer.context.meta.write(writer.context.statements.updateMeta)
         try writer.database.statement("COMMIT").run()
         try writer.checkpoint()

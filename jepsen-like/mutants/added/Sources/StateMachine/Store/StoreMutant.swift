@@ -84,6 +84,42 @@ public struct StoreMutant: Sendable, CustomStringConvertible {
         StoreMutant(
             number: 76, name: "storingDropsPolicy",
             fault: "storing the text of a standard again drops the policy in it"),
+        StoreMutant(
+            number: 80, name: "forgetsByAnyWord",
+            fault: "a pattern takes what has any of its words"),
+        StoreMutant(
+            number: 81, name: "purgesEveryNamespace",
+            fault: "a purge passes over its namespace"),
+        StoreMutant(
+            number: 82, name: "takesFormerIDForPrefix",
+            fault: "the id of a memory that is gone names a longer one"),
+        StoreMutant(
+            number: 83, name: "forgetsSetLives",
+            fault: "an end that somebody set is treated as a usual one"),
+        StoreMutant(
+            number: 84, name: "summaryTakesLastScope",
+            fault: "a summary has the scope of its last source"),
+        StoreMutant(
+            number: 85, name: "listsIgnorePosition",
+            fault: "lists show what is not visible from as_agent"),
+        StoreMutant(
+            number: 86, name: "overwritesOthers",
+            fault: "writing over another author's memory needs no right to delete"),
+        StoreMutant(
+            number: 87, name: "sharesKeys",
+            fault: "all callers share their idempotency keys"),
+        StoreMutant(
+            number: 88, name: "anybodyChangesPolicies",
+            fault: "a caller whom a policy refuses can lift it"),
+        StoreMutant(
+            number: 89, name: "archiveLosesLinks",
+            fault: "links do not come back from the archive"),
+        StoreMutant(
+            number: 90, name: "unlinksEveryRelation",
+            fault: "deleting one relation deletes all"),
+        StoreMutant(
+            number: 91, name: "messagesOverwrite",
+            fault: "a message replaces an earlier one of its title"),
     ]
 }
 
@@ -112,4 +148,16 @@ extension StoreMutant {
     static var recallChangesVersion: Bool { chosen == 74 }
     static var readsReplacedRows: Bool { chosen == 75 }
     static var storingDropsPolicy: Bool { chosen == 76 }
+    static var forgetsByAnyWord: Bool { chosen == 80 }
+    static var purgesEveryNamespace: Bool { chosen == 81 }
+    static var takesFormerIDForPrefix: Bool { chosen == 82 }
+    static var forgetsSetLives: Bool { chosen == 83 }
+    static var summaryTakesLastScope: Bool { chosen == 84 }
+    static var listsIgnorePosition: Bool { chosen == 85 }
+    static var overwritesOthers: Bool { chosen == 86 }
+    static var sharesKeys: Bool { chosen == 87 }
+    static var anybodyChangesPolicies: Bool { chosen == 88 }
+    static var archiveLosesLinks: Bool { chosen == 89 }
+    static var unlinksEveryRelation: Bool { chosen == 90 }
+    static var messagesOverwrite: Bool { chosen == 91 }
 }

@@ -1,0 +1,121 @@
+/// This command takes in rows as `MergeRowsCommand` does, and everything else that an export holds. What is here under
+/// the same key stays, so the same file can be imported twice.
+public struct MoveInCommand: CommandDefinition {
+    static let number: UInt8 = 64
+    static let featureLevel = FeatureLevel.rules
+
+    public var merge: MergeRowsCommand
+    public var rest: MovedRows
+    public init(_ merge: MergeRowsCommand, rest: MovedRows) {
+        self.merge = merge
+        self.rest = rest
+    }
+
+    func write(to writer: inout ByteWriter) {
+        merge.write(to: &writer)
+        rest.write(to: &writer)
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        merge = try MergeRowsCommand(from: &reader)
+        rest = try MovedRows(from: &reader)
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.mergeRows(merge, rest: rest) }
+}
+
+extension ApplyContext {
+    func take(_ rest: MovedRows, with rows: ImportCommand, _ report: inout ImportReport) throws(StoreError) {
+        // Requests come before standards, so that they are judged by the policies that were here.
+        for request in rest.requests { try take(request, &report) }
+        var stewards: [MovedRows.Pair] = []
+        for pair in rest.stewards where try standard(of: pair.key) == nil { stewards.append(pair) }
+        try takeWhatHangsOn(rows, &report)
+        for pair in stewards where try standard(of: pair.key) != nil {
+            try put(.stewards, [.text(pair.key), .text(pair.value)])
+        }
+        for life in rest.setLives {
+            guard let memory = try visibleMemory(id: report.surviving(life.key))?.memory else { continue }
+            if memory.expiresAt.hasSameBytes(as: life.value) { try noteLifeSet(memory) }
+        }
+        for link in rest.archivedLinks { try take(link, into: .archivedLinks, at: rows.at, report) }
+        for link in rest.linkHistory { try take(link, into: .linkHistory, at: rows.at, report) }
+        for subscription in rest.subscriptions { try take(subscription, &report) }
+    }
+
+    private func take(_ sent: ImportedLink, into table: Table, at: String, _ report: ImportReport) throws(StoreError) {
+        var link = sent
+        link.key.sourceID = report.surviving(link.key.sourceID)
+        link.key.targetID = report.surviving(link.key.targetID)
+        link.createdAt = link.createdAt ?? at
+        for id in [link.key.sourceID, link.key.targetID] where try visibleMemory(id: id) == nil {
+            guard let archived = try archivedRow(id), try sees(archived.memory) else { return }
+        }
+        guard !link.key.sourceID.hasSameBytes(as: link.key.targetID) else { return }
+        if try !has(table, key: Array(link.values.prefix(table.keyCount))) { try insert(table, link.values) }
+    }
+
+    private func take(_ request: MovedRows.Request, _ report: inout ImportReport) throws(StoreError) {
+        let sent = request.pending
+        var command = sent.request
+        guard try row("SELECT 1 FROM pending WHERE id = ?1", [.text(command.pendingID)], { _ in true }) == nil else {
+            return
+        }
+        // A file can say anything, so namespaces and ids are taken from what would be carried out.
+        var (namespaces, memoryID) = ([sent.namespace], String?.none)
+        switch command.action {
+        case .store(let store): namespaces = [try spelled(store.namespace)]
+        case .delete(let delete):
+            let id = report.surviving(delete.id)
+            let version = try memory(id: id)?.memory.version ?? 0
+            let expected = request.isVersionCurrent.map { $0 ? version : 0 }
+            (command.action, memoryID) = (.delete(DeleteCommand(id: id, expectedVersion: expected)), id)
+        case .promote(var promotion):
+            promotion.id = report.surviving(promotion.id)
+            (command.action, memoryID) = (.promote(promotion), promotion.id)
+            if let target = promotion.toNamespace { namespaces.append(target) }
+        }
+        if let objection = try verdict(onBringing: command, about: memoryID, into: namespaces).objection {
+            return report.errors.add("pending action \(command.pendingID): \(objection)")
+        }
+        var bytes = ByteWriter(capacity: 512)
+        command.write(to: &bytes)
+        request.terms.write(to: &bytes)
+        let votes = sent.votes.map { PendingVotes.Vote(agentID: $0.agentID, approvedAt: $0.approvedAt) }
+        let row = PendingRow(
+            number: try numberBeforeAll(in: .pending), id: command.pendingID, action: command.action.kind,
+            memoryID: memoryID, namespace: namespaces[0], payload: sent.payload, command: bytes.bytes,
+            requestedBy: command.caller, requestedAt: command.at, status: sent.status, decidedBy: sent.decidedBy,
+            decidedAt: sent.decidedAt, approvals: PendingVotes.encode(votes))
+        try insert(.pending, row.values)
+        if row.status == PendingRow.pending { try record(.queued, id: row.id, other: row.namespace) }
+    }
+
+    /// A request brings its requester and its votes along, so bringing one takes as much as changing the policy.
+    private func verdict(
+        onBringing command: GovernedCommand, about id: String?, into namespaces: [String]
+    ) throws(StoreError) -> Verdict {
+        var (all, target) = (Verdict.allow, Memory?.none)
+        if let id { target = try memory(id: id)?.memory }
+        if case .store(let store) = command.action { target = try memory(alike: store.namespace, store.title)?.memory }
+        if let target {
+            all = try verdict(onPoliciesIn: target, by: asker).and(verdict(onPolicyOf: target.namespace, by: asker))
+        }
+        for namespace in namespaces { all = try all.and(verdict(onPolicyOf: namespace, by: asker)) }
+        return all
+    }
+
+    private func take(_ command: SubscribeCommand, _ report: inout ImportReport) throws(StoreError) {
+        guard try subscription(id: command.id) == nil else { return }
+        guard subscriptionsCount < ApplyLimits.subscriptionsMax else {
+            return report.errors.add("subscription \(command.id): there are \(ApplyLimits.subscriptionsMax) already")
+        }
+        try insert(.subscriptions, Subscription(command, number: numberBeforeAll(in: .subscriptions)).values)
+        subscriptionsCount += 1
+        try insert(.cursors, [.text(command.id), .integer(Change.number(index: index + 1) - 1)])
+    }
+
+    /// Rows that are made here are numbered by their entry. Imported ones are older, and many come with one entry.
+    private func numberBeforeAll(in table: Table) throws(StoreError) -> Int64 {
+        min(0, try database.integer("SELECT coalesce(min(number), 0) FROM \(table.name)")) - 1
+    }
+}

@@ -1,0 +1,177 @@
+/// Everything beside the live memories, as the rows of an export. Each list is read by its key, so it can be of any size.
+import JSON
+
+public struct ExportedRow: WeighedRow {
+    /// The JSON text of an object.
+    public var text: String
+    public var weightBytes: Int { text.utf8.count }
+}
+
+/// One query whose rows go into a list.
+private struct ExportSource: Sendable {
+    typealias Form = @Sendable (Statement, StoreReader) throws(StoreError) -> JSONObject
+
+    var table: String
+    var columns: String
+    /// The first columns, by which the rows are ordered.
+    var key: [String]
+    var parts = QueryParts()
+    var isDescending = false
+    var form: Form
+
+    /// The columns are texts and keep their names; those that are null are left out.
+    init(_ table: Table, joining joined: String = "", adding more: [String] = []) {
+        let names = table.columns + more
+        self.table = table.name + joined
+        columns = names.joined(separator: ", ")
+        key = Array(names.prefix(table.keyCount))
+        form = { (statement, _) throws(StoreError) in
+            var object = JSONObject()
+            for (place, name) in names.enumerated() {
+                object[name] = statement.optionalText(Int32(place)).map { .string($0) }
+            }
+            return object
+        }
+    }
+
+    static func cursor(_ sources: ArraySlice<ExportSource>, after last: [Value] = []) -> RowCursor<ExportedRow> {
+        RowCursor { (reader, bytesMax) throws(StoreError) in
+            var (rows, bytes, left, last) = ([ExportedRow](), 0, sources, last)
+            while let source = left.first {
+                let statement = try source.statement(after: last, reader)
+                defer { statement.reset() }
+                while try statement.step() {
+                    // A rest is given only when it has a row, so that no piece of an answer is empty.
+                    if bytes >= bytesMax { return (rows, cursor(left, after: last)) }
+                    let row = ExportedRow(text: try source.form(statement, reader).text)
+                    rows.append(row)
+                    bytes += row.weightBytes
+                    last = source.key.indices.map { statement.value(Int32($0)) }
+                }
+                (left, last) = (left.dropFirst(), [])
+            }
+            return (rows, nil)
+        }
+    }
+
+    private func statement(after last: [Value], _ reader: StoreReader) throws(StoreError) -> Statement {
+        let order = key.joined(separator: ", ")
+        var all = QueryParts()
+        if !last.isEmpty {
+            all.require("(\(order)) \(isDescending ? "<" : ">") (\(key.map { _ in "?" }.joined(separator: ", ")))")
+        }
+        all.append(parts)
+        let statement = try reader.database.statement(
+            "SELECT \(columns) FROM \(table) \(all.whereClause) ORDER BY \(order) \(isDescending ? "DESC" : "")")
+        try statement.bind(last)
+        try statement.bind(all.arguments, from: Int32(last.count + 1))
+        return statement
+    }
+}
+
+extension StoreReader {
+    /// The lists by their names in an export.
+    /// - Parameter withSubscriptions: they hold the keys with which deliveries are signed.
+    public func exportLists(now: String, withSubscriptions: Bool) -> [String: RowCursor<ExportedRow>] {
+        let ends = ["source_id", "target_id"]
+        func visible(_ source: ExportSource, _ ids: [String]) -> ExportSource {
+            var source = source
+            source.parts.requireVisible(from: position, ids: ids)
+            return source
+        }
+        var (live, ended) = (visible(ExportSource(.links), ends), visible(ExportSource(.links), ends))
+        let hasEnded = ends.map { "EXISTS (SELECT 1 FROM memories WHERE \(QueryParts.hasID($0)) AND expires_at <= ?)" }
+            .joined(separator: " OR ")
+        live.parts.require("NOT (\(hasEnded))", .text(now), .text(now))
+        ended.parts.require("(\(hasEnded))", .text(now), .text(now))
+        var lists: [String: [ExportSource]] = ["links": [live], "archived_links": [ended]]
+        lists["archived"] = archiveSources(now: now)
+        lists["aliases"] = [visible(ExportSource(.aliases), ["entity_id"])]
+        lists["pending"] = [pendingSource]
+        if withSubscriptions, position == nil { lists["subscriptions"] = [subscriptionSource] }
+        var standards = ExportSource(.standards)
+        if hasRules {
+            standards = ExportSource(.standards, joining: " LEFT JOIN stewards USING (namespace)", adding: ["agent_id"])
+            lists["archived_links"]?.append(visible(ExportSource(.archivedLinks), ends))
+            lists["link_history"] = [visible(ExportSource(.linkHistory), ends)]
+            var lives = visible(ExportSource(.setLives), ["memory_id"])
+            lives.parts.require(
+                "expires_at > ? AND expires_at = (SELECT expires_at FROM memories WHERE \(QueryParts.hasID("memory_id")))",
+                .text(now))
+            lists["set_lives"] = [lives]
+        }
+        lists["standards"] = [visible(standards, ["standard_id"])]
+        return lists.mapValues { ExportSource.cursor($0[...]) }
+    }
+
+    /// What has expired and is not collected yet moves as if it were.
+    private func archiveSources(now: String) -> [ExportSource] {
+        @Sendable func object(_ memory: Memory, at: String, reason: String) -> JSONObject {
+            var object = memory.jsonObject
+            object["archived_at"] = .string(at)
+            object["archive_reason"] = .string(reason)
+            return object
+        }
+        var (archive, expired) = (ExportSource(.archive), ExportSource(.archive))
+        archive.parts.requireVisible(from: position, in: .archive)
+        archive.form = { (statement, _) throws(StoreError) in
+            let row = ArchivedMemory(statement)
+            return object(row.memory, at: row.archivedAt, reason: row.reason)
+        }
+        (expired.table, expired.columns, expired.key) = ("memories", MemoryRow.columns, ["row"])
+        expired.parts.require("row IN (SELECT row FROM memories WHERE expires_at <= ?)", .text(now))
+        expired.parts.requireVisible(from: position)
+        expired.form = { (statement, _) throws(StoreError) in
+            object(MemoryRow(statement).memory, at: now, reason: ArchiveEnd.expiredReason)
+        }
+        return [archive, expired]
+    }
+
+    private var pendingSource: ExportSource {
+        var source = ExportSource(.pending)
+        source.isDescending = true
+        source.parts.requireVisible(from: position, in: .pending)
+        source.form = { (statement, reader) throws(StoreError) in
+            let row = try PendingRow(statement)
+            let (command, terms) = try row.request()
+            var object = Self.texts([
+                "id": row.id, "action_type": row.action.name, "memory_id": row.memoryID, "namespace": row.namespace,
+                "requested_by": row.requestedBy, "requested_at": row.requestedAt, "status": row.status,
+                "decided_by": row.decidedBy, "decided_at": row.decidedAt,
+            ])
+            object["payload"] = .object(MetadataFields.object(row.payload) ?? JSONObject())
+            object["approvals"] = .array(
+                PendingVotes.decode(row.approvals).map {
+                    .object(Self.texts(["agent_id": $0.agentID, "approved_at": $0.approvedAt]))
+                })
+            object["sets_life"] = .bool(!terms.setLives.isEmpty)
+            object["replaces_rank"] = .bool(terms.replacesRank)
+            if case .delete(let delete) = command.action, let version = delete.expectedVersion {
+                object["is_version_current"] = .bool(try reader.memory(id: delete.id)?.version == version)
+            }
+            return object
+        }
+        return source
+    }
+
+    private var subscriptionSource: ExportSource {
+        var source = ExportSource(.subscriptions)
+        source.isDescending = true
+        source.columns += ", lower(hex(secret_hash))"
+        source.form = { (statement, _) throws(StoreError) in
+            let row = Subscription(statement)
+            return Self.texts([
+                "id": row.id, "url": row.url, "events": row.events, "namespace_filter": row.namespaceFilter,
+                "agent_filter": row.agentFilter, "created_by": row.createdBy, "created_at": row.createdAt,
+                "secret_hash": statement.text(Int32(Table.subscriptions.columns.count)),
+            ])
+        }
+        return source
+    }
+
+    private static func texts(_ members: KeyValuePairs<String, String?>) -> JSONObject {
+        var object = JSONObject()
+        for (name, text) in members { object[name] = text.map { .string($0) } }
+        return object
+    }
+}

@@ -1,0 +1,112 @@
+/// Every command passes here before it is applied, and is asked what it may reach and whether policies allow it.
+///
+/// The list has no default, so a new command cannot be added without saying how the rules hold for it.
+
+extension ApplyContext {
+    /// - Returns: nil when the command may go on.
+    func refusal(atDoorOf command: Command) throws(StoreError) -> Outcome? {
+        guard isGuarded else { return nil }
+        switch command {
+        case .update(let update):
+            guard let memory = try visibleMemory(id: update.id)?.memory else { return .notFound }
+            return try verdict(on: update, of: memory).refusal
+        case .delete(let delete):
+            guard let memory = try visibleMemory(id: delete.id)?.memory else { return .notFound }
+            return try verdict(onRemoving: memory, by: asker).refusal
+        case .archive(let archive): return try verdict(onRemoving: archive.ids, by: asker).refusal
+        case .restore(let restore):
+            guard let memory = try archivedRow(restore.id)?.memory, try sees(memory) else { return .notFound }
+            return try keepersVerdict(.store, in: memory.namespace, target: nil).refusal
+        case .consolidate(let merge):
+            if let missing = try refusal(ofMissing: merge.ids) { return missing }
+            let storing = try verdict(.store, in: spelled(merge.namespace), caller: merge.agentID, target: nil)
+            return try storing.and(verdict(onRemoving: merge.ids, by: merge.agentID)).refusal
+        case .link(let link): return try refusal(ofMissing: [link.key.sourceID, link.key.targetID])
+        case .unlink(let link): return try refusal(ofMissing: [link.sourceID, link.targetID]).map { _ in .counted(0) }
+        case .invalidate(let end):
+            return try refusal(ofMissing: [end.key.sourceID, end.key.targetID]).map { _ in .notFound }
+        case .registerEntity(let entity):
+            let namespace = try spelled(entity.namespace)
+            let held = try holder(namespace, entity.name, at: entity.at)
+            return try verdict(onReaching: held, by: asker)
+                .and(verdict(.store, in: namespace, caller: asker, target: nil)).refusal
+        case .setStandard(let standard): return try refusal(of: standard)
+        case .clearStandard(let clear): return try verdict(onPolicyOf: spelled(clear.namespace), by: asker).refusal
+        case .decide(let decision): return try refusal(of: decision)
+        // These ask row by row, or can wait for approval, and call the same verdicts themselves.
+        case .store, .storeBatch, .governed, .forget, .purge, .mergeRows, .moveIn: return nil
+        // Another store has judged what it pushes, and nobody proposes the former import at this level.
+        case .push, .importRows: return nil
+        // These reach no memory of a caller's choice.
+        case .touch, .collect, .setRegister, .registerAgent, .subscribe, .unsubscribe, .settle, .setVectors, .notePeers,
+            .askTime, .tellTime, .migrateRows:
+            return nil
+        }
+    }
+
+    private func refusal(ofMissing ids: [String]) throws(StoreError) -> Outcome? {
+        for id in ids where try visibleMemory(id: id) == nil { return .refused(.memoryMissing, detail: id) }
+        return nil
+    }
+
+    private func verdict(onRemoving ids: [String], by agent: String) throws(StoreError) -> Verdict {
+        var all = Verdict.allow
+        for id in ids {
+            guard let memory = try visibleMemory(id: id)?.memory else { continue }
+            all = try all.and(verdict(onRemoving: memory, by: agent))
+        }
+        return all
+    }
+
+    /// An update is judged as each of the actions whose effect it has.
+    private func verdict(on update: UpdateCommand, of memory: Memory) throws(StoreError) -> Verdict {
+        var all = try verdict(onChanging: memory)
+        let endsNever = update.expiresAt?.isEmpty == true && memory.expiresAt != nil
+        if endsNever || (update.tier == .long && memory.tier != .long) {
+            all = try all.and(verdict(.promote, in: memory.namespace, caller: asker, target: memory))
+        }
+        if let end = update.expiresAt, !end.isEmpty, memory.expiresAt.map({ Timestamp.isLater($0, than: end) }) ?? true
+        {
+            all = try all.and(verdict(.delete, in: memory.namespace, caller: asker, target: memory))
+        }
+        let target = try spelled(update.namespace ?? memory.namespace)
+        guard !target.hasSameBytes(as: memory.namespace) else { return all }
+        all = try all.and(keepersVerdict(.delete, in: memory.namespace, target: memory))
+        return try all.and(verdict(.store, in: target, caller: asker, target: nil))
+    }
+
+    /// Where only the owner writes, the owner of a memory may still change it.
+    private func verdict(onChanging memory: Memory) throws(StoreError) -> Verdict {
+        let isOwn = memory.author.hasSameBytes(as: asker)
+        return try verdict(.store, in: memory.namespace, caller: asker, target: isOwn ? memory : nil)
+            .and(verdict(onOverwriting: memory, by: asker))
+    }
+
+    private func refusal(of command: StandardCommand) throws(StoreError) -> Outcome? {
+        let namespace = try spelled(command.namespace)
+        if let refusal = try verdict(onPolicyOf: namespace, by: asker).refusal { return refusal }
+        if let id = command.memoryID, let missing = try refusal(ofMissing: [id]) { return missing }
+        return nil
+    }
+
+    /// A memory that becomes a standard is made permanent and may get a policy, which others may stand under too.
+    func refusal(ofMaking memory: Memory, standardBy command: StandardCommand) throws(StoreError) -> Outcome? {
+        guard isGuarded, command.policy != nil || memory.tier != .long || memory.expiresAt != nil else { return nil }
+        let isBound = try standard(of: command.namespace)?.memoryID.hasSameBytes(as: memory.id) ?? false
+        guard isBound || memory.namespace.hasSameBytes(as: command.namespace) else {
+            return try verdict(onChanging: memory).refusal
+        }
+        return try verdict(onPoliciesIn: memory, by: asker).refusal
+    }
+
+    private func refusal(of decision: DecideCommand) throws(StoreError) -> Outcome? {
+        guard let position = terms.position else { return nil }
+        var parts = QueryParts()
+        parts.require("pending.id = ?", .text(decision.pendingID))
+        parts.requireVisible(from: try spelled(position), in: .pending)
+        let statement = try database.statement("SELECT 1 FROM pending \(parts.whereClause)")
+        defer { statement.reset() }
+        try statement.bind(parts.arguments)
+        return try statement.step() ? nil : .refused(.pendingMissing, detail: decision.pendingID)
+    }
+}

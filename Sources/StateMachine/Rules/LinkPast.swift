@@ -1,0 +1,93 @@
+/// Links outlast a stay of their memories in the archive, and keep the spans in which they were valid before.
+
+extension LinkKey {
+    /// Told to other stores as the end of a link that is valid again. Earlier builds take it as an end far away.
+    public static let openEnd = "2262-01-01T00:00:00+00:00"
+
+    var values: [Value] { [.text(sourceID), .text(targetID), .text(relation)] }
+}
+
+extension ImportedLink {
+    init(_ statement: Statement) {
+        self.init(
+            key: LinkKey(sourceID: statement.text(0), targetID: statement.text(1), relation: statement.text(2)),
+            createdAt: statement.text(3), validFrom: statement.optionalText(4), validUntil: statement.optionalText(5),
+            observedBy: statement.optionalText(6))
+    }
+
+    var values: [Value] {
+        let span: [Value] = [
+            .text(createdAt ?? ""), .optional(validFrom), .optional(validUntil), .optional(observedBy),
+        ]
+        return key.values + span
+    }
+}
+
+extension ApplyContext {
+    /// Makes a link valid again that was given an end. If that end has not come yet, its span simply goes on.
+    /// - Returns: false when there is no such link, or it has no end.
+    func reopen(_ key: LinkKey, at: String) throws(StoreError) -> Bool {
+        guard meta.hasRules, let old = try validity(of: key), let end = old.validUntil else { return false }
+        var link = ImportedLink(
+            key: key, createdAt: old.createdAt, validFrom: old.validFrom, validUntil: end, observedBy: old.observedBy)
+        if !Timestamp.isLater(end, than: at) {
+            try put(.linkHistory, link.values)
+            (link.createdAt, link.validFrom) = (later(at, than: old.createdAt), at)
+        }
+        link.validUntil = nil
+        try update(.links, link.values)
+        try record(.invalidated, id: key.sourceID, other: key.targetID, detail: key.relation)
+        return true
+    }
+
+    /// Call it before the memory is removed.
+    func archiveLinks(of id: String) throws(StoreError) {
+        guard meta.hasRules else { return }
+        for link in try links(of: id, in: .links) {
+            try put(.archivedLinks, link.values)
+            try remove(.links, key: link.key.values)
+        }
+    }
+
+    /// A link whose other end is still in the archive waits for that one.
+    func restoreLinks(of id: String, at: String) throws(StoreError) {
+        guard meta.hasRules else { return }
+        for link in try links(of: id, in: .archivedLinks) {
+            let key = link.key
+            guard try memory(id: key.sourceID) != nil, try memory(id: key.targetID) != nil else { continue }
+            try remove(.archivedLinks, key: key.values)
+            if try linkIfAbsent(link, at: at), link.validUntil != nil {
+                try record(.invalidated, id: key.sourceID, other: key.targetID, detail: key.relation)
+            }
+        }
+    }
+
+    /// Removes what waited for a memory, once that is neither live nor in the archive.
+    func forgetPast(of id: String) throws(StoreError) {
+        guard meta.hasRules else { return }
+        try noteFormerID(id)
+        guard try !isArchived(id), try memory(id: id) == nil else { return }
+        for link in try links(of: id, in: .archivedLinks) {
+            try remove(.archivedLinks, key: link.key.values)
+            try removeHistory(link.key.values)
+        }
+    }
+
+    func removeHistory(_ key: [Value]) throws(StoreError) {
+        guard meta.hasRules else { return }
+        let times = try rows(
+            "SELECT created_at FROM link_history WHERE source_id = ?1 AND target_id = ?2 AND relation = ?3 ORDER BY 1",
+            key
+        ) { $0.text(0) }
+        for time in times { try remove(.linkHistory, key: key + [.text(time)]) }
+    }
+
+    private func links(of id: String, in table: Table) throws(StoreError) -> [ImportedLink] {
+        try rows(
+            """
+            SELECT * FROM \(table.name) WHERE source_id = ?1
+            UNION SELECT * FROM \(table.name) WHERE target_id = ?1 ORDER BY 1, 2, 3
+            """, [.text(id)]
+        ) { ImportedLink($0) }
+    }
+}

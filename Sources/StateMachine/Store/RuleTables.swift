@@ -1,0 +1,53 @@
+/// The replicated tables of feature level 4, and the step that makes them.
+
+extension Table {
+    /// The ends that somebody chose. A row counts as long as its memory has exactly this end.
+    static let setLives = Table(19, "set_lives", key: ["memory_id"], ["expires_at"])
+    /// Who gave a namespace its policy, if they said their name.
+    static let stewards = Table(20, "stewards", key: ["namespace"], ["agent_id"])
+    /// Links that wait for an end to come back from the archive.
+    static let archivedLinks = Table(
+        21, "archived_links", key: ["source_id", "target_id", "relation"],
+        ["created_at", "valid_from", "valid_until", "observed_by"])
+    /// The earlier spans of links that were ended and made again. The columns are in the order of `links`.
+    static let linkHistory = Table(
+        22, "link_history", key: ["source_id", "target_id", "relation", "created_at"],
+        ["valid_from", "valid_until", "observed_by"])
+    /// Imported ids whose memory has left. They must never be taken for the prefix of another id.
+    static let formerIDs = Table(23, "former_ids", key: ["id"], [])
+
+    static let ofRules = [setLives, stewards, archivedLinks, linkHistory, formerIDs]
+
+    fileprivate static let ruleDefinitions = [
+        "CREATE TABLE set_lives (memory_id TEXT PRIMARY KEY, expires_at TEXT NOT NULL) WITHOUT ROWID",
+        "CREATE TABLE stewards (namespace TEXT PRIMARY KEY, agent_id TEXT NOT NULL) WITHOUT ROWID",
+        """
+        CREATE TABLE archived_links (
+            source_id TEXT NOT NULL, target_id TEXT NOT NULL, relation TEXT NOT NULL, created_at TEXT NOT NULL,
+            valid_from TEXT, valid_until TEXT, observed_by TEXT,
+            PRIMARY KEY (source_id, target_id, relation)) WITHOUT ROWID
+        """,
+        "CREATE INDEX archived_links_target ON archived_links (target_id)",
+        """
+        CREATE TABLE link_history (
+            source_id TEXT NOT NULL, target_id TEXT NOT NULL, relation TEXT NOT NULL, created_at TEXT NOT NULL,
+            valid_from TEXT, valid_until TEXT, observed_by TEXT,
+            PRIMARY KEY (source_id, target_id, relation, created_at)) WITHOUT ROWID
+        """,
+        "CREATE TABLE former_ids (id TEXT PRIMARY KEY COLLATE NOCASE) WITHOUT ROWID",
+    ]
+}
+
+extension ApplyContext {
+    func addRuleTables() throws(StoreError) {
+        for definition in Table.ruleDefinitions { try database.execute(definition) }
+        try setSchemaVersion(meta.hasWords ? Schema.rulesAndWordsVersion : Schema.rulesVersion)
+    }
+
+    func setSchemaVersion(_ version: Int64) throws(StoreError) {
+        try database.execute("UPDATE meta SET schema_version = \(version) WHERE one = 1")
+        meta.schemaVersion = version
+        database.schemaVersion = version
+        try digest.migrated(to: version)
+    }
+}

@@ -1,0 +1,122 @@
+/// The rules of feature level 4 begin with the entry that raises the level, and filters never hide an answer.
+import Testing
+
+@testable import StateMachine
+
+@Suite struct RulesLevelTests {
+    private let test: TestStore
+    init() throws { test = try TestStore() }
+
+    private func raise(to level: UInt16) throws {
+        let index = test.store.applied().index + 1
+        _ = try test.store.apply([
+            LogCommand(index: index, term: 1, kind: .configuration(featureLevel: level), command: [1])
+        ])
+    }
+
+    @Test(arguments: [3, 4] as [UInt16])
+    func `an entry means what it meant at its level`(level: UInt16) throws {
+        try raise(to: level)
+        try test.apply(.storeBatch([storing("a", content: "old plan"), storing("b", content: "old friend")]))
+        let forget = ForgetCommand(namespace: nil, tier: nil, pattern: "old plan", archives: true, at: time(1))
+        #expect(try test.apply(.forget(forget)) == .counted(level == 3 ? 2 : 1))
+    }
+
+    @Test func `the level may rise while rows are still migrated`() throws {
+        try raise(to: FeatureLevel.baseline)
+        try test.apply((0..<1_001).map { envelope(.store(storing("m\($0)", content: "C++"))) })
+        try raise(to: FeatureLevel.rules)
+        try test.reopen()
+        #expect(test.store.featureLevel() == FeatureLevel.rules)
+        #expect(try test.read { $0.cutter == nil })
+        while try test.apply(.migrateRows(MigrateRowsCommand(countMax: 500))) != .counted(0) {}
+        try test.reopen()
+        #expect(try test.read { $0.cutter != nil && $0.hasRules })
+    }
+
+    @Test(arguments: [false, true])
+    func `a retry through a node on the other side of the raise happens once`(isFirstAware: Bool) throws {
+        try raise(to: FeatureLevel.rules)
+        let unaware = envelope(.setRegister(SetRegisterCommand(key: "r", value: [1], expectedVersion: 0)), key: "k")
+        var aware = unaware
+        (aware.caller, aware.terms) = ("ada", CommandTerms())
+        let outcomes = try test.apply(isFirstAware ? [aware, unaware] : [unaware, aware])
+        #expect(outcomes == [.registerSet(version: 2), .registerSet(version: 2)])
+    }
+
+    @Test func `the lists of an export are the same when read row by row`() throws {
+        try raise(to: FeatureLevel.rules)
+        try test.apply(.storeBatch((0..<9).map { storing("m\($0)", expiresAt: $0 < 3 ? time(1) : nil) }))
+        for number in 0..<8 {
+            let key = LinkKey(sourceID: "m8", targetID: "m\(number)", relation: "related_to")
+            try test.apply(.link(LinkCommand(key: key, at: time(0))))
+        }
+        try test.apply(.archive(ArchiveCommand(ids: ["m3", "m4"], reason: "r", at: time(0))))
+        for (name, count) in ["links": 3, "archived": 5, "archived_links": 5] {
+            let (whole, pieces) = try test.read { reader throws(StoreError) -> ([String], [String]) in
+                var cursor = reader.exportLists(now: time(2), withSubscriptions: true)[name]
+                let whole = try cursor?.next(reader, .max).rows ?? []
+                var pieces: [String] = []
+                while let (rows, rest) = try cursor?.next(reader, 1) {
+                    pieces.append(rows.map(\.text).joined())
+                    cursor = rest
+                }
+                return (whole.map(\.text), pieces)
+            }
+            #expect(whole.count == count && pieces == whole, "\(name)")
+        }
+    }
+
+    /// Most rows have a tag that the filter in memory takes for the rare one, and all are made within one second, which
+    /// it cannot split either.
+    @Test(arguments: [30, 400, 5_000])
+    func `recall search and list agree on what exists under random filters`(size: Int) throws {
+        try raise(to: FeatureLevel.rules)
+        var state = UInt64(size)
+        func draw(_ bound: Int) -> Int {
+            state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
+            return Int(state >> 33) % bound
+        }
+        func pick<Value>(_ values: [Value]) -> Value { values[draw(values.count)] }
+        func moment(_ number: Int) -> String { Timestamp.text(nanoseconds: baseNanoseconds + Int64(number) * 1_000) }
+        let (alike, places) = (try tagAlike("rare"), ["a", "a/b/c", "a/b/d", "A/b/c", "a/bb"])
+        let rows = (0..<size).map { number -> CommandEnvelope in
+            var row = storing("m\(number)", content: "lantern", namespace: pick(places), tier: pick(Tier.allCases))
+            row.tags = [number < 20 || draw(500) == 0 ? "rare" : alike]
+            row.metadata = #"{"scope":"\#(pick(RowScope.names + ["odd"]))"}"#
+            (row.at, row.expiresAt) = (moment(number), draw(8) == 0 ? moment(size) : nil)
+            return envelope(.store(row))
+        }
+        try test.apply(rows)
+        for _ in 0..<40 {
+            var list = ListQuery(limit: size, tag: pick([nil, "rare", "rare", alike]))
+            if draw(4) == 0 { list.namespace = pick(places) }
+            if draw(4) == 0 { list.tier = pick(Tier.allCases) }
+            if draw(4) == 0 { list.since = moment(draw(size)) }
+            if draw(3) == 0 { list.until = moment(draw(40)) }
+            try compare(list, from: draw(3) == 0 ? pick(places) : nil, now: moment(size + 1))
+        }
+    }
+
+    private func compare(_ list: ListQuery, from position: String?, now: String) throws {
+        let search = SearchQuery(
+            text: "lantern", namespace: list.namespace, tier: list.tier, limit: list.limit, since: list.since,
+            until: list.until, tag: list.tag)
+        var recall = RecallQuery(context: "lantern", namespace: list.namespace, limit: 50)
+        (recall.reach, recall.tier, recall.since, recall.until) = (.exact, list.tier, list.since, list.until)
+        recall.tags = list.tag.map { [$0] } ?? []
+        for ranking in [RecallQuery.Ranking.default, .compat] {
+            recall.ranking = ranking
+            let (listed, searched, hits) = try test.read {
+                whole throws(StoreError) -> ([Int64], [Int64], [RecallHit]) in
+                let reader = whole.looking(from: position)
+                let hits = try reader.recall(recall, now: now).hits
+                return (try reader.rowNumbers(list, now: now), try reader.rowNumbers(search, now: now), hits)
+            }
+            let recalled = Set(hits.map(\.memory.id))
+            #expect(Set(listed) == Set(searched), "\(list)")
+            #expect(recalled.count == min(50, listed.count), "\(recall) from \(position ?? "nowhere")")
+            #expect(recalled.isSubset(of: listed.map { "m\($0 - 1)" }))
+        }
+    }
+}

@@ -1,0 +1,286 @@
+/// The writes of a story: each is drawn, sent, and told to the model.
+import JSON
+
+extension RulesStory {
+    private static let longAgo: JSONValue = "2001-01-01T00:00:00Z"
+    private static let words = ["red", "ripe", "round"]
+
+    mutating func write() async throws(End) {
+        switch Int.random(in: 0..<40, using: &dice) {
+        case 0..<9: try await store()
+        case 9: try await storeMany()
+        case 10, 11: try await importNote()
+        case 12..<17: try await update()
+        case 17, 18, 19: try await deleteOrPromote()
+        case 20, 21: try await forget()
+        case 22, 23: try await archive()
+        case 24, 25: try await restore()
+        case 26: try await purge()
+        case 27: try await consolidate()
+        case 28..<34: try await changeLink()
+        case 34, 35: try await changePolicy()
+        case 36, 37: try await decide()
+        default: try await notifyOrRegister()
+        }
+    }
+
+    private mutating func someText() -> String {
+        "\(tenant) \(dice.pick(Self.words)) \(dice.pick(Self.words)) \(requestCount)"
+    }
+
+    /// It is less than an hour away, so a recall would move it if it were a usual one.
+    private var nextEnd: Int64 { startSeconds + 3_400 - Int64(requestCount) }
+
+    /// No note is of the middle tier, because recalls promote those at a moment that no client knows.
+    private mutating func someNote() -> Note {
+        let isLong = dice.chance(1, of: 4)
+        return Note(
+            namespace: dice.pick(namespaces), title: "\(tenant)-\(dice.pick(["a", "b", "c"]))", content: someText(),
+            scope: dice.pick(RulesModel.scopes), author: who.name, tags: [tenant, "\(tenant)-\(dice.pick([1, 2]))"],
+            isLong: isLong, life: isLong ? .never : .usual)
+    }
+
+    private func json(_ note: Note) -> JSONObject {
+        var row = JSONObject()
+        row["namespace"] = .string(note.namespace)
+        row["title"] = .string(note.title)
+        row["content"] = .string(note.content)
+        row["tags"] = .array(note.tags.sorted().map { .string($0) })
+        row["tier"] = note.isLong ? "long" : "short"
+        row["metadata"] = ["scope": .string(note.scope), "agent_id": .string(note.author)]
+        if case .set(let end) = note.life { row["expires_at"] = .string(UnixSeconds.text(end)) }
+        return row
+    }
+
+    private mutating func perform(_ action: RulesModel.Action, id: JSONValue?) {
+        if let id = id?.stringValue, !ids.contains(id) { ids.append(id) }
+        model.perform(action, id: id?.stringValue ?? "")
+    }
+
+    // MARK: What can wait for approval
+
+    private mutating func store() async throws(End) {
+        var note = someNote()
+        // An approval moves an end by the time that it took, which the story does not know.
+        if model.verdict(on: .store(note), who) != .wait, dice.chance(1, of: 3) { note.life = .set(nextEnd) }
+        try await judge("store", .store(note), ask("POST", "memories", .object(json(note))), done: 201)
+    }
+
+    private mutating func deleteOrPromote() async throws(End) {
+        let id = someID()
+        guard dice.chance(2, of: 3) else {
+            return try await judge("promote", .promote(id), ask("POST", "memories/\(id)/promote"), done: 200)
+        }
+        for _ in 0..<dice.pick([1, 2]) {
+            try await judge("delete", .delete(id), ask("DELETE", "memories/\(id)"), done: 200)
+        }
+    }
+
+    private mutating func judge(
+        _ kind: String, _ action: RulesModel.Action, _ reply: Reply, done: Int
+    ) async throws(End) {
+        switch model.verdict(on: action, who) {
+        case nil: try expect(kind, reply, status: 404)
+        case .deny: try expect(kind, reply, status: 403)
+        case .allow:
+            try expect(kind, reply, status: done)
+            perform(action, id: reply.body["id"])
+        case .wait:
+            try expect(kind, reply, status: 202)
+            let version = try await version(of: target(of: action))
+            waiting.append((reply.body["pending_id"]?.stringValue ?? "", action, who.name, version))
+        }
+    }
+
+    private func target(of action: RulesModel.Action) -> Note? {
+        switch action {
+        case .store(let note): model.namesake(note)
+        case .delete(let id), .promote(let id): model.notes[id]
+        }
+    }
+
+    private mutating func version(of note: Note?) async throws(End) -> JSONValue? {
+        guard let note, note.place == .live else { return nil }
+        who.position = nil
+        return [.string(note.id), try await ask("GET", "memories/\(note.id)").body["updated_at"] ?? .null]
+    }
+
+    /// What was changed or collected while it waited is rejected: a late approval of that is `ApprovalsWorkload`'s.
+    private mutating func decide() async throws(End) {
+        guard let (id, action, requester, asked) = waiting.first else { return try await changePolicy() }
+        who.position = nil
+        let target = target(of: action)
+        let version = try await version(of: target)
+        var status = version == nil ? 404 : 200
+        if case .store = action { status = 200 }
+        if who.name == requester {
+            return try expect("approve", await ask("POST", "pending/\(id)/approve"), status: 403)
+        }
+        waiting.removeFirst()
+        if target?.place == .collected || (version != nil && version != asked) {
+            return try expect("reject", await ask("POST", "pending/\(id)/reject"), status: 200)
+        }
+        let reply = try await ask("POST", "pending/\(id)/approve")
+        try expect("approve", reply, status: status)
+        if status == 200 { perform(action, id: reply.body["memory_id"]) }
+    }
+
+    private mutating func changePolicy() async throws(End) {
+        let namespace = dice.pick(Array(namespaces.prefix(4)))
+        guard dice.chance(3, of: 4) else {
+            let reply = try await ask("DELETE", "namespaces?namespace=\(namespace)")
+            return try expect("clear", reply, status: model.setPolicy(nil, of: namespace, who))
+        }
+        let levels = ["any", "registered", "owner", "approve", "approve"]
+        let policy = RulesModel.Policy(
+            write: dice.pick(levels + ["any", "any"]), promote: dice.pick(levels), delete: dice.pick(levels),
+            steward: "")
+        let sent: JSONValue = [
+            "write": .string(policy.write), "promote": .string(policy.promote), "delete": .string(policy.delete),
+        ]
+        let reply = try await ask("POST", "namespaces", ["namespace": .string(namespace), "governance": sent])
+        try expect("policy", reply, status: model.setPolicy(policy, of: namespace, who))
+    }
+
+    // MARK: The other ways in
+
+    private mutating func storeMany() async throws(End) {
+        var note = someNote()
+        if dice.chance(1, of: 2) { note.life = .set(nextEnd) }
+        let isAllowed = model.verdict(on: .store(note), who) == .allow
+        let reply = try await ask("POST", "memories/bulk", [.object(json(note))])
+        try expect("bulk", reply.body["created"], isAllowed ? 1 : 0)
+        guard isAllowed else { return }
+        who.position = nil
+        let rows = try await ask("GET", "memories?namespace=\(note.namespace)").body["memories"]?.arrayValue
+        perform(.store(note), id: rows?.first { $0["title"] == .string(note.title) }?["id"])
+    }
+
+    /// Each id that is imported begins with the one before.
+    private mutating func importNote() async throws(End) {
+        var note = someNote()
+        guard model.namesake(note) == nil else { return }
+        (note.isLong, note.life) = (true, .never)
+        var row = json(note)
+        row["id"] = .string((ids.last { $0.hasPrefix(tenant) } ?? "\(tenant)-") + "1")
+        for time in ["created_at", "updated_at"] { row[time] = Self.longAgo }
+        let isAllowed = model.mayBringIn(who, to: note.namespace)
+        let reply = try await ask("POST", "import", ["memories": [.object(row)]])
+        try expect("import", reply.body["imported"], isAllowed ? 1 : 0)
+        if isAllowed { perform(.store(note), id: row["id"]) }
+    }
+
+    private mutating func update() async throws(End) {
+        let (id, text, target) = (someID(), someText(), dice.pick(namespaces))
+        var changes: [(RulesModel.Change, JSONValue)] = [(.long, ["tier": "long"])]
+        changes.append((.content(text), ["content": .string(text)]))
+        changes.append((.move(target), ["namespace": .string(target)]))
+        changes.append((.end(.over), ["expires_at": Self.longAgo]))
+        changes.append((.end(.set(nextEnd)), ["expires_at": .string(UnixSeconds.text(nextEnd))]))
+        let (change, body) = dice.pick(changes)
+        try expect("update", await ask("PUT", "memories/\(id)", body), status: model.update(id, change, who))
+    }
+
+    private mutating func consolidate() async throws(End) {
+        let sources = [someID(), someID()]
+        guard sources[0] != sources[1] else { return }
+        var note = someNote()
+        let body: JSONValue = [
+            "ids": .array(sources.map { .string($0) }), "title": .string(note.title), "summary": .string(note.content),
+            "namespace": .string(note.namespace),
+        ]
+        let reply = try await ask("POST", "consolidate", body)
+        note.id = reply.body["id"]?.stringValue ?? ""
+        try expect("consolidate", reply, status: model.consolidate(sources, into: note, who))
+        if reply.status == 201 { ids.append(note.id) }
+    }
+
+    private mutating func restore() async throws(End) {
+        let id = someID { $0.place != .live }
+        try expect("restore", await ask("POST", "archive/\(id)/restore"), status: model.restore(id, who))
+        try await compareLinks(of: id)
+    }
+
+    // MARK: The ways out
+
+    private mutating func forget() async throws(End) {
+        let words = [tenant, dice.pick(Self.words), dice.pick(Self.words)]
+        let (namespace, tag, isDryRun) = (dice.pick(namespaces), "\(tenant)-1", dice.chance(1, of: 3))
+        var body = JSONObject([("dry_run", .bool(isDryRun))])
+        var chosen = ids.compactMap { model.reach($0, who) }
+        if dice.chance(1, of: 2) {
+            body["pattern"] = .string(words.joined(separator: " "))
+            chosen = chosen.filter { note in words.allSatisfy { note.content.contains($0) } }
+        } else {
+            body["namespace"] = .string(namespace)
+            body["tags"] = .string(tag)
+            chosen = chosen.filter { $0.namespace == namespace && $0.tags.contains(tag) }
+        }
+        let isUnderstood = dice.chance(5, of: 6)
+        if !isUnderstood { body[dice.pick(["patern", "tier", "limit"])] = .null }
+        let reply = try await ask("POST", "forget", .object(body))
+        try expect("forget", reply, status: isUnderstood ? model.archive(chosen, isDryRun: isDryRun, who) : 400)
+        guard reply.status == 200 else { return }
+        try expect("forgotten", reply.body[isDryRun ? "would_delete" : "deleted"]?.integerValue, chosen.count)
+    }
+
+    private mutating func archive() async throws(End) {
+        let (id, isDryRun) = (someID(), dice.chance(1, of: 5))
+        let chosen = [id].compactMap { model.reach($0, who) }
+        let reply = try await ask("POST", "archive", ["ids": [.string(id)], "dry_run": .bool(isDryRun)])
+        try expect("archive", reply, status: model.archive(chosen, isDryRun: isDryRun, who))
+    }
+
+    private mutating func purge() async throws(End) {
+        let (namespace, isDryRun) = (dice.pick(namespaces), dice.chance(1, of: 3))
+        let count = model.archived(in: namespace, who).count
+        let reply = try await ask("DELETE", "archive?namespace=\(namespace)&dry_run=\(isDryRun)")
+        try expect("purge", reply, status: model.purge(namespace, isDryRun: isDryRun, who))
+        guard reply.status == 200 else { return }
+        try expect("purged", reply.body[isDryRun ? "would_delete" : "purged"]?.integerValue, count)
+    }
+
+    // MARK: Links and messages
+
+    /// Several requests about one pair, because links that meet each other are what can go wrong.
+    private mutating func changeLink() async throws(End) {
+        let (source, target) = (someID(), someID())
+        guard source != target else { return }
+        for step in 0..<dice.pick([1, 2, 5]) {
+            let link = RulesModel.Link(
+                source: source, target: target, relation: dice.pick(["related_to", "supersedes"]))
+            let body: JSONValue = [
+                "source_id": .string(source), "target_id": .string(target), "relation": .string(link.relation),
+            ]
+            let isReached = model.reaches(link, who)
+            let isThere = isReached && model.links[link] != nil
+            switch step == 0 ? 0 : dice.pick([0, 0, 1, 2]) {
+            case 0:
+                try expect("link", await ask("POST", "links", body), status: isReached ? 201 : 404)
+                if isReached { model.links[link] = true }
+            case 1:
+                try expect("invalidate", await ask("POST", "kg/invalidate", body), status: isThere ? 200 : 404)
+                if isThere { model.links[link] = false }
+            default:
+                let reply = try await ask("DELETE", "links", body)
+                try expect("unlink", reply.body["deleted"], .bool(isThere))
+                if isThere { model.links[link] = nil }
+            }
+        }
+        try await compareLinks(of: source)
+    }
+
+    private mutating func notifyOrRegister() async throws(End) {
+        let agent = dice.pick(agents)
+        guard dice.chance(3, of: 4) else {
+            model.registered.insert(agent)
+            let reply = try await ask("POST", "agents", ["agent_id": .string(agent), "agent_type": "human"])
+            return try expect("register", reply, status: 201)
+        }
+        let body: JSONValue = ["target_agent_id": .string(agent), "title": "Hi", "payload": .string(someText())]
+        try expect("notify", await ask("POST", "notify", body), status: 201)
+        messages.append((agent, "\(who.name) Hi"))
+        // Somebody else's recall leaves it unread.
+        if agent != who.name { _ = try await ask("GET", "recall?context=\(tenant)&namespace=_messages/\(agent)") }
+    }
+}
