@@ -35,8 +35,11 @@ final class MemoryCluster: MemoryService {
         _ envelope: CommandEnvelope, timeoutMilliseconds: Int
     ) async throws(ServiceError) -> Committed {
         try requireMembership()
+        let deadline = deadline(timeoutMilliseconds)
+        let level = envelope.terms == nil ? envelope.command.featureLevel : envelope.featureLevel
+        try await waitForLevel(level, until: deadline)
         var envelope = envelope
-        // It decides nothing, so that an older member need not read it.
+        // Below that level it decides nothing, so that an older member need not read it.
         if store.featureLevel() < FeatureLevel.changes { envelope.caller = nil }
         // What every node will have to decode is decoded here first: an entry that does not decode stops them all.
         do throws(CodecError) { try CommandCodec.check(envelope) } catch {
@@ -46,8 +49,6 @@ final class MemoryCluster: MemoryService {
         guard command.count <= facts.commandBytesMax else {
             throw .tooLarge(bytes: command.count, bytesMax: facts.commandBytesMax)
         }
-        let deadline = deadline(timeoutMilliseconds)
-        try await waitForLevel(envelope.command.featureLevel, until: deadline)
         let giveUp = min(deadline, facts.clock.monotonicNanoseconds() + Self.leaderWaitNanoseconds)
         while true {
             let now = facts.clock.monotonicNanoseconds()
