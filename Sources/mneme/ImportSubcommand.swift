@@ -14,7 +14,7 @@ struct ImportSubcommand: AsyncParsableCommand {
             mneme import export.json --endpoints 127.0.0.1:9077,127.0.0.1:9078
 
             From a database: memories, links with their validity, aliases, archive and namespace standards; from an export:
-            memories and links. Where a memory of the same id or title is here and says something else, the one that was
+            all that it holds. Where a memory of the same id or title is here and says something else, the one that was
             changed later stays, unless --on-conflict says otherwise; what is replaced goes into the archive. Run it again
             at any time: what was deleted comes back, the rest stays as it is.
             """)
@@ -23,6 +23,8 @@ struct ImportSubcommand: AsyncParsableCommand {
     var file: String
     @Option(name: .long, help: "Which of two stays: newer (default), replace (the file's) or skip (what is here).")
     var onConflict: String?
+    @Option(name: .customLong("agent-id"), help: "Who imports, for namespaces that have a policy here.")
+    var agentID: String?
     @OptionGroup var client: ClientArguments
 
     func validate() throws {
@@ -35,7 +37,7 @@ struct ImportSubcommand: AsyncParsableCommand {
         let console = Console()
         let report: Importer.Report
         do {
-            let importer = Importer(try client.parsedEndpoints(), onConflict: onConflict)
+            let importer = Importer(try client.parsedEndpoints(), onConflict: onConflict, agentID: agentID)
             report = try await importer.run(path: file) { table, sent, total in
                 if !isJSON { console.progress("\(table) \(sent)/\(total)") }
             }
