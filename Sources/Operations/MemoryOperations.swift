@@ -130,9 +130,20 @@ public final class MemoryOperations: Sendable {
         var terms = asked
         terms.position = caller.asAgent
         if terms.areBinding { return terms }
+        let hasOwnedKey = caller.idempotency != nil && caller.saidName != nil
+        if hasOwnedKey || terms != CommandTerms() { await waitForFirstLevel(caller) }
         if terms != CommandTerms() { return try await hasLevel(FeatureLevel.rules, caller) ? terms : nil }
         // Even empty terms tell apply that the key comes with its owner.
         return caller.idempotency != nil && service.featureLevel() >= FeatureLevel.rules ? terms : nil
+    }
+
+    /// A new cluster takes writes some heartbeats before it has a level, and its first ones should not miss the rules.
+    private func waitForFirstLevel(_ caller: Caller) async {
+        guard !service.hasBaseline() else { return }
+        let deadline = ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: 1_000) / 2)
+        while !service.hasBaseline(), ContinuousClock.now < deadline {
+            do { try await Task.sleep(for: .milliseconds(10)) } catch { return }
+        }
     }
 
     /// A node that has just joined does not know the level yet, so it catches up before it says no.

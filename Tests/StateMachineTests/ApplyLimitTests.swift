@@ -4,10 +4,10 @@ import Testing
 @testable import StateMachine
 
 @Suite struct ApplyLimitTests {
-    private static func store() throws -> TestStore {
+    private static func store(level: UInt16 = FeatureLevel.max) throws -> TestStore {
         let test = try TestStore()
         _ = try test.store.apply([
-            LogCommand(index: 1, term: 1, kind: .configuration(featureLevel: FeatureLevel.max), command: [1])
+            LogCommand(index: 1, term: 1, kind: .configuration(featureLevel: level), command: [1])
         ])
         return test
     }
@@ -101,7 +101,7 @@ import Testing
     }
 
     @Test func `a union of more tags than a command may carry is refused, and the sources stay`() throws {
-        let test = try Self.store()
+        let test = try Self.store(level: FeatureLevel.changes)
         for part in 0..<3 {
             let tags = (0..<400).map { "t\(part)-\($0)" }
             try test.apply(.store(storing("m\(part)", tags: tags)))

@@ -245,6 +245,18 @@ import Testing
         }
     }
 
+    @Test func `the check for duplicates finds only what is visible`() throws {
+        let test = try Self.store()
+        try test.apply([
+            Self.storing(StateMachineTests.storing("hidden", namespace: "a"), [1, 0, 0, 0]),
+            Self.storing(StateMachineTests.storing("own", namespace: "b"), [0.5, 1, 0, 0]),
+        ])
+        let nearest = try test.read { reader throws(StoreError) in
+            try reader.looking(from: "b").nearest([1, 0, 0, 0], namespace: nil, now: time(0))
+        }
+        #expect(nearest.found?.memory.id == "own")
+    }
+
     @Test func `what a filter in memory cannot tell apart does not crowd out what SQL lets pass`() throws {
         let test = try Self.store()
         let alike = try tagAlike("wanted")
@@ -262,7 +274,7 @@ import Testing
         var query = RecallQuery(context: "needle", limit: 5)
         query.vector = [1, 0, 0, 0]
         query.tags = ["wanted"]
-        for ranking in [RecallQuery.Ranking.default, .vector, .keyword] {
+        for ranking in RecallQuery.Ranking.allCases {
             query.ranking = ranking
             #expect(try Self.ids(test, query) == ["last"], "\(ranking)")
         }

@@ -24,7 +24,7 @@ import Testing
     }
 
     private static func ask(_ action: GovernedCommand.Action, _ id: String, at seconds: Int64) -> Command {
-        .governed(GovernedCommand(action: action, caller: "ada", pendingID: id, at: time(seconds)))
+        .governed(GovernedCommand(action: action, caller: "dan", pendingID: id, at: time(seconds)))
     }
 
     private static func decide(_ id: String, by caller: String = "bob", at seconds: Int64) -> Command {
@@ -101,6 +101,7 @@ import Testing
         let version = try #require(try test.memory("m")?.version)
         try Self.setPolicy(test, Self.approval)
         try test.apply(Self.ask(.delete(DeleteCommand(id: "m", expectedVersion: version)), "p", at: 1))
+        try Self.setPolicy(test, #"{"delete":"approve","write":"any"}"#)
         try test.apply(.update(UpdateCommand(id: "m", content: "newer", at: time(2))))
         guard case .refused(.notExecuted, _) = try test.apply(Self.decide("p", at: 3)) else {
             Issue.record("the newer version was deleted")
@@ -117,8 +118,8 @@ import Testing
         try test.apply(Self.ask(.delete(DeleteCommand(id: "junk")), "p", at: 1))
         try test.apply(Self.ask(.delete(DeleteCommand(id: "same")), "q", at: 1))
         try test.apply(Self.ask(.store(storing("m", title: "doc", content: "old", at: 1)), "r", at: 1))
-        try test.apply(.update(UpdateCommand(id: "junk", title: "payroll", at: time(2))))
         try Self.setPolicy(test, #"{"write":"any"}"#)
+        try test.apply(.update(UpdateCommand(id: "junk", title: "payroll", at: time(2))))
         try test.apply(.store(storing("doc", title: "doc", content: "new", at: 2)))
         for (place, id) in ["p", "q", "r"].enumerated() { try test.apply(Self.decide(id, at: Int64(3 + place))) }
         #expect(try test.memory("junk") == nil && test.memory("same") == nil && test.memory("doc")?.content == "old")
@@ -132,7 +133,7 @@ import Testing
     @Test func `a memory whose life ends while its promotion waits is kept by the approval`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("m", tier: .mid, expiresAt: time(10))))
-        try Self.setPolicy(test, #"{"promote":"approve","write":"any"}"#)
+        try Self.setPolicy(test, #"{"delete":"any","promote":"approve","write":"any"}"#)
         try test.apply(
             Self.ask(.promote(PromoteCommand(id: "m", at: time(1))), "p", at: 1))
         try test.apply(.collect(CollectCommand(at: time(20), archives: true, countMax: 10)))
@@ -153,6 +154,7 @@ import Testing
         try Self.setPolicy(test, Self.approval)
         try Self.setPolicy(test, #"{"approver":{"agent":"cyd"},"delete":"approve","write":"any"}"#, in: "strict")
         try test.apply(Self.ask(.delete(DeleteCommand(id: "m")), "p", at: 1))
+        try Self.setPolicy(test, #"{"delete":"any","write":"any"}"#)
         try test.apply(.update(UpdateCommand(id: "m", namespace: "strict", at: time(2))))
         #expect(try test.apply(Self.decide("p", at: 3)) == .refused(.wrongApprover, detail: "cyd"))
         #expect(try test.apply(Self.decide("p", by: "cyd", at: 4)) == .decided(memoryID: "m", by: "cyd"))

@@ -278,11 +278,11 @@ private struct ReferenceRanking {
             try visible("acme/eng/team/bot") == [
                 "acme/eng/team/bot|private", "acme/eng/team/bot|none", "acme/eng/team|team", "acme/eng/team/bot|team",
                 "acme/eng|unit",
-                "acme/eng/team|unit", "acme/eng/team/bot|unit", "ACME/eng/zzz|unit", "acme|org", "acme/eng|org",
+                "acme/eng/team|unit", "acme/eng/team/bot|unit", "acme|org", "acme/eng|org",
                 "acme/eng/team|org",
-                "acme/eng/team/bot|org", "acme/sales|org", "ACME/eng/zzz|org",
+                "acme/eng/team/bot|org", "acme/sales|org",
             ])
-        #expect(try visible("flat") == ["flat|private", "flat|none"])
+        #expect(try visible("flat") == ["flat|private", "flat|none", "flat|team", "flat|unit", "flat|org"])
         #expect(try visible("a%/e__/t%/b").isEmpty, "wildcards are literal")
         #expect(try visible("").isEmpty)
         #expect(

@@ -44,6 +44,20 @@ import Testing
         #expect(outcomes == [.registerSet(version: 2), .registerSet(version: 2)])
     }
 
+    @Test func `another store makes a link valid again by saying so and not by repeating it`() throws {
+        try raise(to: FeatureLevel.rules)
+        let key = LinkKey(sourceID: "a", targetID: "b", relation: "related_to")
+        try test.apply(.storeBatch([storing("a"), storing("b")]))
+        for (told, end) in [(time(1), time(1)), (nil, time(1)), (LinkKey.openEnd, nil)] as [(String?, String?)] {
+            var push = PushCommand(sender: "peer", at: time(2))
+            push.links = [key]
+            if let told { push.invalidations = [InvalidateCommand(key: key, validUntil: told)] }
+            try test.apply(.push(push))
+            let link = try test.read { reader throws(StoreError) in try reader.link(key) }
+            #expect(link != nil && link?.validUntil == end)
+        }
+    }
+
     @Test func `the lists of an export are the same when read row by row`() throws {
         try raise(to: FeatureLevel.rules)
         try test.apply(.storeBatch((0..<9).map { storing("m\($0)", expiresAt: $0 < 3 ? time(1) : nil) }))

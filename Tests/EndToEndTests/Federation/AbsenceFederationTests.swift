@@ -25,7 +25,8 @@ import Testing
             _ method: String, _ path: String, _ body: JSONValue? = nil
         ) async throws -> TimedReply {
             requests += 1
-            let reply = try await client.ask(method, path, body, through: requests % nodes, agent: "writer")
+            let agent = path.hasPrefix("/pending") ? "approver" : "writer"
+            let reply = try await client.ask(method, path, body, through: requests % nodes, agent: agent)
             #expect((200..<300).contains(reply.status), "\(method) \(path): \(reply.status) \(reply.json.text)")
             return reply
         }
@@ -94,7 +95,9 @@ import Testing
         init(_ client: MemoryClient, spaces: [String]) async throws {
             memories = try await client.allMemories()
             let archive = try await client.ask("GET", "/archive?limit=1000").json["archived"]?.arrayValue ?? []
-            archived = Set(archive.compactMap { $0["id"]?.stringValue })
+            // Peers are told that the sources of a summary are deleted, as v0.6.3 tells it.
+            archived = Set(
+                archive.filter { $0["archive_reason"] != "consolidated" }.compactMap { $0["id"]?.stringValue })
             let found = try await client.ask("GET", "/export").json["links"]?.arrayValue ?? []
             links = Set(
                 found.map { link in ["source_id", "target_id", "relation"].map { link[$0]?.stringValue ?? "" } })

@@ -117,8 +117,9 @@ import Testing
             let pending = try #require(reply.json["pending_id"]?.stringValue)
             peer.inject(PeerFault(.error))
             _ = try await client.ask("POST", "/pending/\(pending)/approve", agent: "ada")
+            _ = try await client.ask("POST", "/namespaces/ops/standard", ["governance": ["write": "any"]])
             let made = try #require(try await client.allMemories().values.first { $0.title == "asked" })
-            _ = try await client.ask("PUT", "/memories/\(made.id)", ["content": "changed"])
+            _ = try await client.ask("PUT", "/memories/\(made.id)", ["content": "changed"], agent: "bob")
             peer.inject(nil)
             try await eventually("the peer has the decision") { peer.pendings.map(\.status) == ["approved"] }
             #expect(peer.memory(title: "asked", namespace: "ops")?.content == "changed")

@@ -97,7 +97,7 @@ import Testing
                 == ["*", "base", "a-b-c"])
     }
 
-    @Test("levels: any, registered, owner; only the exact namespace counts, and only three actions")
+    @Test("levels: any, registered, owner; only the exact namespace counts")
     func levels() async throws {
         let contract = try Contract()
         _ = await Self.setPolicy(contract, #"{"write":"registered","delete":"owner","promote":"owner"}"#)
@@ -115,8 +115,7 @@ import Testing
         #expect(foreign.errorText == "delete denied by governance: governance: caller 'bob' is not the owner ('ada')")
         let promoted = await contract.send("POST", "/api/v1/memories/\(id)/promote", headers: [("X-Agent-Id", "ada")])
         #expect(promoted.status == 200)
-        // Not governed: update.
-        #expect(await contract.send("PUT", "/api/v1/memories/\(id)", json: #"{"content":"d"}"#).status == 200)
+        #expect(await contract.send("PUT", "/api/v1/memories/\(id)", json: #"{"content":"d"}"#).status == 403)
         #expect(await contract.send("DELETE", "/api/v1/memories/\(id)", headers: [("X-Agent-Id", "ada")]).status == 200)
     }
 

@@ -42,7 +42,7 @@ struct LargeAnswerTests {
             ("memories?limit=99", "memories"), ("search?q=word&limit=99", "results"), ("export", "memories"),
             ("inbox?agent_id=ada&unread_only=true", "messages"), ("contradictions?topic=a", "memories"),
         ] { begun.append((await contract.send("GET", "/api/v1/" + target), key)) }
-        #expect(await contract.send("POST", "/api/v1/forget", json: #"{"tier":"mid"}"#).json["deleted"] == 40)
+        #expect(await contract.send("POST", "/api/v1/forget?namespace=_messages/ada").json["deleted"] == 40)
         begun.append((await contract.send("GET", "/api/v1/archive"), "archived"))
         #expect(await contract.send("DELETE", "/api/v1/archive").json["purged"] == 40)
         for (response, key) in begun {

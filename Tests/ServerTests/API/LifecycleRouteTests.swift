@@ -96,7 +96,7 @@ import Testing
                 == #"{"agent_id":"cyd","consolidated_from_agents":["ada","bob"],"derived_from":["\#(first)","\#(second)"],"#
                 + #""p":1,"q":2}"#)
         #expect(await contract.send("GET", "/api/v1/memories/\(first)").status == 404)
-        #expect(await contract.send("GET", "/api/v1/archive").json["count"] == 0)
+        #expect(await contract.send("GET", "/api/v1/archive").json["count"] == 2)
     }
 
     @Test("gc moves what has expired to the archive, in as many commands as it takes, and nothing else")

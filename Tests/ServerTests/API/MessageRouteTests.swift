@@ -65,10 +65,11 @@ import Testing
         let named = await contract.send("POST", "/api/v1/subscriptions", json: #"{"namespace":"dev","agent_id":"bob"}"#)
         #expect(named.json["url"] == "http://localhost/_ns/bob/dev" && named.json["agent_filter"] == "bob")
         let bySDK = await contract.send(
-            "POST", "/api/v1/subscriptions", json: #"{"callback_url":"https://example.com/x","events":["a","b"]}"#)
-        #expect(bySDK.status == 201 && bySDK.json["events"] == ["a", "b"])
+            "POST", "/api/v1/subscriptions",
+            json: #"{"callback_url":"https://example.com/x","events":["memory_store","*"]}"#)
+        #expect(bySDK.status == 201 && bySDK.json["events"] == ["memory_store", "*"])
         let all = await contract.send("GET", "/api/v1/subscriptions").json
-        #expect(all["count"] == 3 && all["subscriptions"]?.arrayValue?.first?["events"] == "a,b")
+        #expect(all["count"] == 3 && all["subscriptions"]?.arrayValue?.first?["events"] == "memory_store,*")
         #expect(await contract.send("GET", "/api/v1/subscriptions?agent_id=ada").json["count"] == 1)
         #expect(await contract.send("GET", "/api/v1/capabilities").json["hooks"]?["registered_count"] == 3)
 

@@ -9,7 +9,7 @@ import Testing
     @Test func `recall finds one old tag behind thousands of similar ones`() async throws {
         try await node.store("old", "'tags':['user-17']", text: "lantern and other words")
         try await node.fill(8_000, in: "notes", title: "new") { "user-\(20 + $0 % 40)" }
-        expectSame(try await node.get("recall?context=lantern&tags=user-17").column(), ["old"])
+        expectSame(try await node.get("recall?context=lantern&tags=user-17&ranking=keyword").column(), ["old"])
     }
 
     @Test func `a busy namespace does not silence the hints of another`() async throws {

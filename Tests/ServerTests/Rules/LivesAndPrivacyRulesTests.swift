@@ -1,5 +1,6 @@
 /// A life that somebody set is theirs, and so are their private memories, their name and their idempotency keys.
 import JSON
+import StateMachine
 import Testing
 
 @Suite struct LivesAndPrivacyRulesTests {
@@ -20,6 +21,19 @@ import Testing
         expectSame(try await node.get("memories/\(usual)")["tier"], "long")
     }
 
+    @Test func `the first write of a new cluster does not miss the rules`() async throws {
+        let new = try RulesNode(isLocal: true, featureLevel: 0)
+        let service = new.contract.service
+        service.interpose {
+            Task {
+                try await Task.sleep(for: .milliseconds(20))
+                try service.raise(to: FeatureLevel.rules)
+            }
+        }
+        try await new.store("t", "'ttl_secs':60")
+        expectSame(service.submitted.last?.terms?.setLives.count, 1)
+    }
+
     @Test func `storing a text again keeps the end that was set`() async throws {
         for life in ["'ttl_secs':60", "'ttl_secs':9999999", "'ttl_secs':60,'tier':'long'"] {
             let id = try await node.store("t\(life.count)", life)
@@ -35,6 +49,13 @@ import Testing
         let mid = try await node.expect(200, "PUT memories/\(id)", "{'tier':'mid'}")["expires_at"]?.stringValue ?? ""
         expectSame(mid > short, true)
         expectSame(try await node.expect(200, "PUT memories/\(id)", "{'tier':'long'}")["expires_at"], nil)
+    }
+
+    @Test func `an end that is only sent back is not set`() async throws {
+        let id = try await node.store("t")
+        let end = try await node.get("memories/\(id)")["expires_at"]?.text ?? ""
+        let raised = try await node.expect(200, "PUT memories/\(id)", "{'tier':'long','expires_at':\(end)}")
+        expectSame(raised["expires_at"], nil)
     }
 
     @Test func `an expired memory holds no title`() async throws {

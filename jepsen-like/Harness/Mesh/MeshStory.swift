@@ -121,6 +121,8 @@ struct MeshStory {
         } else {
             made = try await storedID("request", name)
         }
+        let open: JSONValue = ["governance": ["write": "any", "delete": "any"]]
+        _ = try await change("govern", "standard", to: "set", .post("/api/v1/namespaces/\(thing)/standard", open))
         let next = word("c")
         let body: JSONValue = ["content": .string(next), "tags": [.string(next)]]
         _ = try await change("update", "request", to: "approved: \(live(name, next))", put(made, body))

@@ -16,6 +16,15 @@ public struct RulesWorkload: Workload {
     public init() {}
     public func problem(with database: any Database) -> String? { needsMneme(database) }
 
+    /// A dry run is answered only by a node that has reached the level of the rules.
+    public func prepare(_ bed: TestBed) async throws(HarnessError) {
+        let request = ClientRequest.post("/api/v1/archive", ["ids": [], "dry_run": true])
+        for place in 0..<bed.database.founderCount {
+            let answer = await MnemeDatabase.send(request, on: NodeConnection(bed.database.endpoint(of: place)))
+            guard case .ok = answer else { throw HarnessError("the rules are not in force: \(answer)") }
+        }
+    }
+
     public func step(_ worker: inout Worker) async { await Self.tell(&worker, endsWithRun: true) }
     public func finish(_ worker: inout Worker) async { await Self.tell(&worker, endsWithRun: false) }
 

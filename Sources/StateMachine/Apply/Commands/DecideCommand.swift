@@ -55,19 +55,16 @@ extension ApplyContext {
             return .decided(memoryID: nil, by: command.caller)
         }
         if isTold { return try approve(&row, by: command.caller, command, isTold: true) }
+        // The policy as it is now, not as it was when the action was queued.
+        let approver = try policy(of: waitsAtTarget(row) ? row.namespace : namespace(of: row))?.policy.approver
+        if case .agent(let agent) = approver, !agent.hasSameBytes(as: command.caller) {
+            return .refused(.wrongApprover, detail: agent)
+        }
         // Votes are counted without regard to case, so another spelling is nobody else.
         let isOwn = row.requestedBy.utf8.map(ASCIIFold.lowercased) == command.caller.utf8.map(ASCIIFold.lowercased)
         if meta.hasRules, isOwn { return .refused(.ownRequest, detail: command.caller) }
-        // The policy as it is now, not as it was when the action was queued.
-        switch try policy(of: waitsAtTarget(row) ? row.namespace : namespace(of: row))?.policy.approver ?? .human {
-        case .human:
-            return try approve(&row, by: command.caller, command)
-        case .agent(let agent):
-            guard agent.hasSameBytes(as: command.caller) else { return .refused(.wrongApprover, detail: agent) }
-            return try approve(&row, by: command.caller, command)
-        case .consensus(let quorum):
-            return try vote(&row, quorum: quorum, command)
-        }
+        if case .consensus(let quorum) = approver { return try vote(&row, quorum: quorum, command) }
+        return try approve(&row, by: command.caller, command)
     }
 
     /// Whether it is a copy that waits for the approver of the namespace where it goes.

@@ -258,11 +258,15 @@ extension ApplyContext {
         where !votes.contains(where: { $0.agentID.hasSameBytes(as: vote.agentID) }) {
             votes.append(vote)
         }
-        let row = PendingRow(
+        var row = PendingRow(
             number: known?.number ?? Int64(bitPattern: index), id: request.pendingID, action: request.action.kind,
             memoryID: pushed.memoryID, namespace: pushed.namespace, payload: pushed.payload, command: command.bytes,
             requestedBy: request.caller, requestedAt: request.at, status: pushed.status, decidedBy: pushed.decidedBy,
             decidedAt: pushed.decidedAt, approvals: PendingVotes.encode(votes))
+        // Another store's copy of a request knows nothing of its terms.
+        if meta.hasRules, let known, known.action == row.action, known.payload.hasSameBytes(as: row.payload) {
+            row.command = known.command
+        }
         report.pendings += 1
         if let known {
             guard known.status == PendingRow.pending, !Value.haveSameBytes(row.values, known.values) else { return }

@@ -104,10 +104,12 @@ extension ApplyContext {
         updated.priority = command.priority ?? updated.priority
         updated.confidence = command.confidence ?? updated.confidence
         if let tier = command.tier { updated.tier = Tier.raised(from: updated.tier, to: tier) }
-        if let expiry = command.expiresAt {
+        // A client that sends a memory back as it read it has chosen no end.
+        var isEcho = meta.hasRules && command.expiresAt.hasSameBytes(as: updated.expiresAt)
+        if isEcho { isEcho = try !isLifeSet(id: updated.id, end: updated.expiresAt) }
+        if let expiry = command.expiresAt, !isEcho {
             updated.expiresAt = expiry.isEmpty || expiry.hasSameBytes(as: "null") ? nil : expiry
-            // A client that sends a memory back as it read it has chosen no end.
-            if !updated.expiresAt.hasSameBytes(as: existing.memory.expiresAt) { try noteLifeSet(updated) }
+            try noteLifeSet(updated)
         } else if meta.hasRules, let tier = command.tier, tier == .long || updated.tier != existing.memory.tier {
             updated.expiresAt = try end(of: existing.memory, askedTier: tier, usualEnd: terms.tierEnd)
         }
