@@ -44,6 +44,11 @@ public struct RulesWorkload: Workload {
         let promise: JSONValue = [
             "promise": "model", "story": .integer(Int64(number)), "expects": ["disagreement": .null],
         ]
+        // The model begins with nothing, and so must the story's namespaces.
+        let empty: JSONValue = ["promise": "empty", "expects": ["count": 0]]
+        await worker.look("list", "/api/v1/memories?namespace=\(story.tenant)", empty) {
+            ["count": $0["count"] ?? .null]
+        }
         // A story is noted in parts, so that the history shows when the cluster answered.
         var goesOn = true
         for _ in 0..<steps / 2 where goesOn {
