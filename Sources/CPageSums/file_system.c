@@ -1,6 +1,7 @@
 // The file system in front of SQLite's own (https://sqlite.org/vfs.html).
 #include "CPageSums.h"
 #include "internal.h"
+#include <errno.h>
 #include <sqlite3.h>
 #include <string.h>
 
@@ -8,6 +9,8 @@ struct file {
     sqlite3_file base;
     /// NULL for everything but databases of the store.
     struct page_sums *sums;
+    /// Set while such a database has its shared memory mapped.
+    struct sole_writer *sole;
     /// SQLite's own file lies behind this structure.
     sqlite3_file *below;
 };
@@ -19,8 +22,18 @@ static const char database_name[] = "/state.db";
 #define BELOW(slot) (((struct file *)(slot))->below)
 #define PASS(slot, call, ...) BELOW(slot)->pMethods->call(BELOW(slot), ##__VA_ARGS__)
 
+static _Thread_local long long changed_page;
+
+long long mneme_page_sums_changed_page(void) { return changed_page; }
+
+static void leave_writer(struct file *file) {
+    if (file->sole) sole_writer_leave(file->sole, file->below);
+    file->sole = NULL;
+}
+
 static int close_file(sqlite3_file *slot) {
     struct file *file = (struct file *)slot;
+    leave_writer(file);
     if (file->sums) page_sums_leave(file->sums);
     file->sums = NULL;
     return PASS(slot, xClose);
@@ -30,6 +43,7 @@ static int read_file(sqlite3_file *slot, void *bytes, int count, sqlite3_int64 o
     struct file *file = (struct file *)slot;
     int code = PASS(slot, xRead, bytes, count, offset);
     if (code != SQLITE_OK || !file->sums || page_sums_match(file->sums, bytes, count, offset)) return code;
+    changed_page = offset / count + 1;
     sqlite3_log(SQLITE_IOERR_DATA, "the page at byte %lld is not as it was written", (long long)offset);
     return SQLITE_IOERR_DATA;
 }
@@ -38,6 +52,8 @@ static int write_file(sqlite3_file *slot, const void *bytes, int count, sqlite3_
     struct file *file = (struct file *)slot;
     if (file->sums) page_sums_forget(file->sums, count, offset);
     int code = PASS(slot, xWrite, bytes, count, offset);
+    // SQLite takes a quota that is used up for a broken disk.
+    if (code == SQLITE_IOERR_WRITE && errno == EDQUOT) return SQLITE_FULL;
     if (code == SQLITE_OK && file->sums) page_sums_learn(file->sums, bytes, count, offset);
     return code;
 }
@@ -71,13 +87,24 @@ static int check_lock(sqlite3_file *slot, int *out) { return PASS(slot, xCheckRe
 static int sector_size(sqlite3_file *slot) { return PASS(slot, xSectorSize); }
 static int characteristics(sqlite3_file *slot) { return PASS(slot, xDeviceCharacteristics); }
 static int map_shared(sqlite3_file *slot, int page, int bytes, int extends, void volatile **out) {
-    return PASS(slot, xShmMap, page, bytes, extends, out);
+    struct file *file = (struct file *)slot;
+    int code = PASS(slot, xShmMap, page, bytes, extends, out);
+    if (code == SQLITE_OK && file->sums && !file->sole) {
+        file->sole = page_sums_writer(file->sums);
+        sole_writer_join(file->sole, below);
+    }
+    return code;
 }
 static int lock_shared(sqlite3_file *slot, int offset, int count, int flags) {
+    struct file *file = (struct file *)slot;
+    if (file->sole) return sole_writer_lock(file->sole, file->below, offset, count, flags);
     return PASS(slot, xShmLock, offset, count, flags);
 }
 static void barrier_shared(sqlite3_file *slot) { PASS(slot, xShmBarrier); }
-static int unmap_shared(sqlite3_file *slot, int removes) { return PASS(slot, xShmUnmap, removes); }
+static int unmap_shared(sqlite3_file *slot, int removes) {
+    leave_writer((struct file *)slot);
+    return PASS(slot, xShmUnmap, removes);
+}
 
 /// Version 2 has no memory-mapped reading: a page that SQLite looks at in place could not be compared.
 static const sqlite3_io_methods methods = {

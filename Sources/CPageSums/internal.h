@@ -1,5 +1,7 @@
 // The sums of one database file, shared by all connections of this process.
 #pragma once
+#include <pthread.h>
+#include <sqlite3.h>
 #include <stdint.h>
 
 struct page_sums;
@@ -15,5 +17,26 @@ void page_sums_forget(struct page_sums *sums, int count, int64_t offset);
 void page_sums_learn(struct page_sums *sums, const void *bytes, int count, int64_t offset);
 void page_sums_truncate(struct page_sums *sums, int64_t size);
 
-/// Writes them beside the database. @return an errno, or 0.
+/// Writes them beside the database, or does without the file. @return the errno of a failed sync, or 0.
 int page_sums_save(struct page_sums *sums, int is_durable);
+
+/// The right to change one database, see sole_writer.c.
+struct sole_writer {
+    pthread_mutex_t lock;
+    const char *path;
+    sqlite3_vfs *system;
+    /// Connections that have the shared memory mapped.
+    int users;
+    sqlite3_file *guard;
+    const char *name;
+    int is_held;
+    /// The connections that have the lock for writing and the one for checkpoints.
+    sqlite3_file *owners[2];
+};
+
+struct sole_writer *page_sums_writer(struct page_sums *sums);
+/// `system` and each `file` are SQLite's own.
+void sole_writer_join(struct sole_writer *sole, sqlite3_vfs *system);
+void sole_writer_leave(struct sole_writer *sole, sqlite3_file *file);
+/// Stands in for xShmLock.
+int sole_writer_lock(struct sole_writer *sole, sqlite3_file *file, int offset, int count, int flags);

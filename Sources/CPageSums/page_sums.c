@@ -5,6 +5,7 @@
 #define _GNU_SOURCE
 #include "internal.h"
 #include "CChecksum.h"
+#include "CPageSums.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -33,6 +34,11 @@ struct page_sums {
     dev_t device;
     ino_t inode;
     int references;
+    struct sole_writer writer;
+    /// Held while the file is written. Readers never take it.
+    pthread_mutex_t save_lock;
+    _Atomic int save_error;
+    /// Guards the table. Every read of a page takes it, so it is never held while the disk is used.
     pthread_mutex_t lock;
     char *path;
     /// 0 until the first whole page was seen.
@@ -75,15 +81,18 @@ static int open_sums(const struct page_sums *sums, int flags) {
     return descriptor;
 }
 
-/// For a full disk: without the file, also after a power cut, the pages are unknown, and nothing can contradict them.
+/// Without the file, also after a power cut, the pages are unknown, and nothing can contradict them. A file that cannot
+/// be removed either names an earlier time of change, and so counts for nothing.
 static int drop_sums(const struct page_sums *sums) {
     char *name = name_of(sums);
     if (!name) return ENOMEM;
-    int error = unlink(name) != 0 && errno != ENOENT ? errno : 0;
-    *(strrchr(name, '/') + 1) = 0;
-    int directory = error ? -1 : open(name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (!error && (directory < 0 || fsync(directory) != 0)) error = errno;
-    if (directory >= 0) close(directory);
+    int error = 0;
+    if (unlink(name) == 0) {
+        *(strrchr(name, '/') + 1) = 0;
+        int directory = open(name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        if (directory < 0 || fsync(directory) != 0) error = errno;
+        if (directory >= 0) close(directory);
+    }
     free(name);
     return error;
 }
@@ -123,51 +132,78 @@ static void load(struct page_sums *sums, const struct stat *status) {
     close(descriptor);
 }
 
+/// Fills in `header`. @return a copy of the words, to be freed; NULL when there is no memory.
+static uint32_t *capture(struct page_sums *sums, const struct stat *status, struct header *header) {
+    *header = (struct header){.file_bytes = status->st_size, .changed_nanoseconds = changed(status)};
+    memcpy(header->magic, magic, sizeof magic);
+    pthread_mutex_lock(&sums->lock);
+    header->page_bytes = sums->page_bytes;
+    uint64_t pages = sums->page_bytes > 0 ? (uint64_t)status->st_size / sums->page_bytes : 0;
+    header->count = sums->count < pages ? sums->count : (uint32_t)pages;
+    uint32_t *words = malloc((size_t)header->count * sizeof *words + 1);
+    if (words && header->count > 0) memcpy(words, sums->words, (size_t)header->count * sizeof *words);
+    pthread_mutex_unlock(&sums->lock);
+    if (words) header->checksum = checksum(header, words);
+    return words;
+}
+
 int page_sums_save(struct page_sums *sums, int is_durable) {
     struct stat status;
     if (stat(sums->path, &status) != 0) return errno;
-    pthread_mutex_lock(&sums->lock);
-    int error = 0;
-    if (sums->page_bytes > 0) {
-        struct header header = {
-            .file_bytes = status.st_size,
-            .changed_nanoseconds = changed(&status),
-            .page_bytes = sums->page_bytes,
-            .count = sums->count,
-        };
-        uint64_t pages = (uint64_t)status.st_size / sums->page_bytes;
-        if (header.count > pages) header.count = (uint32_t)pages;
-        memcpy(header.magic, magic, sizeof magic);
-        header.checksum = checksum(&header, sums->words);
-        int descriptor = open_sums(sums, O_WRONLY | O_CREAT);
-        if (descriptor < 0) {
-            error = errno;
-        } else {
-            error = transfer(descriptor, &header, sizeof header, 0, 1);
-            if (!error) error = transfer(descriptor, sums->words, header.count * sizeof *sums->words, sizeof header, 1);
-            if (!error && is_durable && fsync(descriptor) != 0) error = errno;
-            close(descriptor);
-        }
-        if (error == ENOSPC && is_durable) error = drop_sums(sums);
+    pthread_mutex_lock(&sums->save_lock);
+    struct header header;
+    uint32_t *words = capture(sums, &status, &header);
+    int descriptor = words ? open_sums(sums, O_WRONLY | O_CREAT) : -1;
+    int error = descriptor < 0 ? errno : 0, sync_error = 0;
+    if (!error) error = transfer(descriptor, &header, sizeof header, 0, 1);
+    if (!error) error = transfer(descriptor, words, header.count * sizeof *words, sizeof header, 1);
+    if (!error && is_durable && fsync(descriptor) != 0) {
+        error = errno;
+        if (error != ENOSPC && error != EDQUOT) sync_error = error;
     }
-    pthread_mutex_unlock(&sums->lock);
-    return error;
+    if (descriptor >= 0) close(descriptor);
+    free(words);
+    if (error && !sync_error && is_durable) sync_error = drop_sums(sums);
+    sums->save_error = error;
+    pthread_mutex_unlock(&sums->save_lock);
+    return sync_error;
 }
 
 // MARK: the table
+
+/// Call it with `all_lock` held.
+static struct page_sums *find(const struct stat *status) {
+    struct page_sums *sums = all;
+    while (sums && (sums->device != status->st_dev || sums->inode != status->st_ino)) sums = sums->next;
+    return sums;
+}
+
+int mneme_page_sums_error(const char *path) {
+    struct stat status;
+    if (stat(path, &status) != 0) return 0;
+    pthread_mutex_lock(&all_lock);
+    struct page_sums *sums = find(&status);
+    int error = sums ? sums->save_error : 0;
+    pthread_mutex_unlock(&all_lock);
+    return error;
+}
+
+struct sole_writer *page_sums_writer(struct page_sums *sums) { return &sums->writer; }
 
 struct page_sums *page_sums_join(const char *path) {
     struct stat status;
     if (stat(path, &status) != 0) return NULL;
     pthread_mutex_lock(&all_lock);
-    struct page_sums *sums = all;
-    while (sums && (sums->device != status.st_dev || sums->inode != status.st_ino)) sums = sums->next;
+    struct page_sums *sums = find(&status);
     if (!sums && (sums = calloc(1, sizeof *sums))) {
         sums->path = strdup(path);
         if (sums->path) {
             sums->device = status.st_dev;
             sums->inode = status.st_ino;
             pthread_mutex_init(&sums->lock, NULL);
+            pthread_mutex_init(&sums->save_lock, NULL);
+            pthread_mutex_init(&sums->writer.lock, NULL);
+            sums->writer.path = sums->path;
             load(sums, &status);
             sums->next = all;
             all = sums;
@@ -188,6 +224,8 @@ void page_sums_leave(struct page_sums *sums) {
         while (*place != sums) place = &(*place)->next;
         *place = sums->next;
         pthread_mutex_destroy(&sums->lock);
+        pthread_mutex_destroy(&sums->save_lock);
+        pthread_mutex_destroy(&sums->writer.lock);
         free(sums->words);
         free(sums->path);
         free(sums);

@@ -6,7 +6,8 @@
 //
 // ## Why no false alarm is possible
 //
-// Only a checkpoint writes to the database file. Until it is complete and synced, every page that it wrote is also in
+// Only a checkpoint writes to the database file, and only one of this process (sole_writer.c).
+// Until it is complete and synced, every page that it wrote is also in
 // the write-ahead file, where SQLite looks first. So a sum only matters for pages that no later frame covers, and for
 // those:
 // 1. the sums are made durable before the sync of the database returns, and only after that may SQLite begin the
@@ -29,6 +30,12 @@ extern "C" {
 /// Adds the file system to SQLite's list; any number of times.
 /// @return SQLITE_OK or SQLite's code.
 int mneme_page_sums_register(void);
+
+/// The number, from 1, of the last page that this thread found changed; 0 when there was none.
+long long mneme_page_sums_changed_page(void);
+
+/// Why the sums of the open database at `path` were not written the last time. @return an errno, or 0.
+int mneme_page_sums_error(const char *path);
 
 #ifdef __cplusplus
 }
