@@ -67,6 +67,7 @@ final class PinnedReads: Sendable {
 
     init(_ options: StoreOptions) { self.options = options }
 
+    var isEmpty: Bool { state.withLock { $0.reads.isEmpty } }
     var isDrained: Bool { state.withLock { $0.isDraining && $0.reads.isEmpty } }
 
     func noteCheckpoint(walBytes: Int64) {

@@ -184,7 +184,8 @@ final class VectorKeeper: @unchecked Sendable {
         let wantedBytes = Double(index.memory.total) + Double(options.freeBytesMin)
         guard freeBytes < wantedBytes else { return true }
         note(
-            "the vectors are not kept in \(path): that takes \(Int(wantedBytes)) free bytes, of which 512 MiB stay free"
+            "the vectors are not kept in \(path): that takes \(Int(wantedBytes)) free bytes, of which "
+                + "\(options.freeBytesMin >> 20) MiB stay free"
         )
         saveNotBefore = .now + .seconds(options.retrySeconds)
         return false
