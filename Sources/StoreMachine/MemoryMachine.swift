@@ -34,7 +34,9 @@ public final class MemoryMachine: ReplicatedStateMachine {
                     index: command.position.index.rawValue, term: command.position.term.rawValue,
                     kind: try Self.kind(command), command: command.command))
         }
-        do throws(StoreError) { return try store.apply(batch) } catch { throw StateMachineError("\(error)") }
+        do throws(StoreError) { return try store.apply(batch) } catch {
+            throw StateMachineError("\(error)", isWantOfRoom: error.isWantOfRoom && store.isUsable)
+        }
     }
 
     private static func kind(_ command: CommittedCommand) throws(StateMachineError) -> LogCommand.Kind {
@@ -67,7 +69,9 @@ public final class MemoryMachine: ReplicatedStateMachine {
                             path: snapshot.path, sizeBytes: snapshot.sizeBytes, digest: snapshot.sha256,
                             format: snapshot.format))
                 case .failure(let error):
-                    .failure(StateMachineError("\(error)"))
+                    .failure(
+                        StateMachineError(
+                            "\(error)", leavesStateInDoubt: error.isDamage, isWantOfRoom: error.isWantOfRoom))
                 }
             }
         } catch {
@@ -124,6 +128,13 @@ public final class MemoryMachine: ReplicatedStateMachine {
             throw StateMachineError("\(error)")
         }
     }
+
+    public func room() -> StateRoom {
+        let room = store.room()
+        return StateRoom(freeBytes: room.freeBytes, problem: room.problem)
+    }
+
+    public func discardAllIncoming() { store.discardAllIncoming() }
 
     public func discardIncoming(identifier: UInt64) {
         store.discardSnapshot(path: store.incomingSnapshotPath(identifier: identifier))

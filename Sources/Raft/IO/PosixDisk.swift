@@ -89,7 +89,10 @@ public final class PosixDisk: Disk {
         return String(decoding: characters, as: UTF8.self)
     }
 
-    public func list() throws(DiskError) -> [String] {
+    public func list() throws(DiskError) -> [String] { try list(withDirectories: false) }
+
+    /// The directories include `.` and `..`.
+    public func list(withDirectories: Bool) throws(DiskError) -> [String] {
         // A stream of its own: reading moves the position of the descriptor behind it.
         let copy = openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard copy >= 0 else { throw posixError(.list, path: path) }
@@ -106,7 +109,7 @@ public final class PosixDisk: Disk {
             let name = withUnsafeBytes(of: &item.pointee.d_name) { bytes in
                 String(decoding: bytes.prefix { $0 != 0 }, as: UTF8.self)
             }
-            if !isDirectory, name != Self.lockName { names.append(name) }
+            if withDirectories || !isDirectory, name != Self.lockName { names.append(name) }
             errno = 0
         }
         guard errno == 0 else { throw posixError(.list, path: path) }

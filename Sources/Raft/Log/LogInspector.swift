@@ -54,7 +54,10 @@ public enum LogInspector {
         do throws(LogError) {
             var replay = try LogReplay(disk: disk, readIndexSpacingBytes: 1 << 20)
             do throws(LogError) {
+                let recorded = try MetaFile.read(disk: disk)
+                if let recorded { try replay.checkIdentity(recorded) }
                 try replay.run(knownDurable: .zero)
+                if recorded == nil { try LogOpening.requireUnused(replay) }
                 inspection.verdict = verdict(replay)
             } catch {
                 inspection.verdict = verdict(error)

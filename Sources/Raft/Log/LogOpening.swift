@@ -30,7 +30,7 @@ struct LogOpening {
             return try create()
         }
         try replay.run(knownDurable: knownDurable)
-        if recorded == nil { try requireUnused(replay) }
+        if recorded == nil { try Self.requireUnused(replay) }
         // 3. Now the directory is known to be ours and whole.
         try SegmentStore.removeTemporaryFiles(disk)
         if recorded == nil { try MetaFile.create(identity, disk: disk) }
@@ -42,7 +42,7 @@ struct LogOpening {
 
     /// The first segment comes before `meta`, so that `meta` proves a log was there. Without `meta` only the very first,
     /// still empty segment is explained by an interrupted creation.
-    private func requireUnused(_ replay: LogReplay) throws(LogError) {
+    static func requireUnused(_ replay: LogReplay) throws(LogError) {
         guard replay.segments.count == 1, replay.segments[0].header.sequence == 1,
             replay.lastScan?.records.isEmpty == true
         else {

@@ -24,6 +24,8 @@ public struct LogOptions: Sendable {
     public var storageRoomBytes: UInt64?
     /// The free space is asked for after every so many bytes written, besides once a second.
     public var storageCheckBytes: Int
+    /// A cut leaves entries of at most about this many bytes for followers that were away.
+    public var keepBytesMax: UInt64 = 1 << 30
     /// Gives the salt of each new segment. Not a secret; it only has to differ from file to file.
     public var makeSalt: @Sendable () -> UInt64
 

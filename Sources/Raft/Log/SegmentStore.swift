@@ -32,8 +32,10 @@ final class SegmentStore: Sendable {
         self.preparedCount = 1 + options.reserveSegments
     }
 
+    static func isSpareName(_ name: String) -> Bool { name.hasPrefix("segment-") && name.hasSuffix(".tmp") }
+
     static func isTemporaryName(_ name: String) -> Bool {
-        name.hasPrefix("segment-") && name.hasSuffix(".tmp") || name == MetaFile.temporaryName
+        isSpareName(name) || name == MetaFile.temporaryName
     }
 
     /// Removes what an interrupted run left behind. Before anything else uses the directory.
@@ -75,6 +77,26 @@ final class SegmentStore: Sendable {
         } catch {
             state.withLock { $0.isPreparing = false }
             throw error
+        }
+    }
+
+    /// Makes files until so many are ready. Log lane only.
+    func haveReady(_ count: Int) throws(LogError) {
+        while readyCount < count {
+            let number = state.withLock { state in
+                state.nextNumber += 1
+                return state.nextNumber
+            }
+            let prepared = try allocate(number)
+            state.withLock { $0.prepared.append(prepared) }
+        }
+    }
+
+    /// Removes all ready files but one. Log lane only.
+    func releaseReserve() throws(LogError) {
+        while let prepared = state.withLock({ $0.prepared.count > 1 ? $0.prepared.popLast() : nil }) {
+            prepared.file.close()
+            do throws(DiskError) { try disk.remove(prepared.temporaryName) } catch { throw .disk(error) }
         }
     }
 

@@ -1,6 +1,6 @@
 /// Decides from the free space whether a node still takes new entries.
 ///
-/// A log that meets the end of the disk in the middle of an append has to end the process. Long before that the node
+/// A log that meets the end of the disk cannot even take a vote until there is room. Long before that the node
 /// refuses what is new; what it accepted, its votes and its truncations go on into the segments that are ready.
 ///
 /// This code owns the two marks, and the state between them. It must never call the space enough while it is only just

@@ -31,6 +31,12 @@ final class Applier: @unchecked Sendable {
     private var gathered: [Entry] = []
     private var gatheredSinceNanoseconds: UInt64 = 0
     private var wakeScheduled = false
+    /// The last pause for want of room; zero once everything has fitted.
+    private var roomPauseNanoseconds: UInt64 = 0
+    private var isPausedForRoom = false
+    private var isFinished = false
+    /// Entries in the next transaction. After want of room it begins again at one, which may fit where many do not.
+    private var batchCountMax: Int
     /// Set for good: nothing is applied, pinned or installed after it.
     private var failed = false
 
@@ -41,6 +47,8 @@ final class Applier: @unchecked Sendable {
         /// The state machine is durable up to here; the log may be cut below.
         var checkpointed: @Sendable (LogPosition) -> Void
         var fail: @Sendable (String) -> Void
+        /// Apply has found no room, or has found it again.
+        var roomChanged: @Sendable () -> Void = {}
     }
 
     init(
@@ -55,6 +63,7 @@ final class Applier: @unchecked Sendable {
         self.waiters = waiters
         self.gauges = gauges
         self.port = port
+        self.batchCountMax = options.applyBatchCountMax
         self.applied = machine.appliedPosition().position
     }
 
@@ -97,6 +106,7 @@ final class Applier: @unchecked Sendable {
                 try apply(&gathered)
                 try install(identifier: identifier, totalBytes: totalBytes, digest: digest, position: position)
             case .finish:
+                isFinished = true
                 hurry = true
             }
         }
@@ -126,19 +136,49 @@ final class Applier: @unchecked Sendable {
     }
 
     /// Applies in transactions of bounded size. Entries at or below what a snapshot already covers are skipped.
+    /// What the disk has no room for stays in `pending`.
     private func apply(_ pending: inout [Entry]) throws(StateMachineError) {
+        guard !isPausedForRoom else { return }
         var start = pending.firstIndex { $0.index > applied.index } ?? pending.endIndex
         while start < pending.endIndex {
             var end = start
             var bytes = 0
-            while end < pending.endIndex, end - start < options.applyBatchCountMax, bytes < options.applyBatchBytesMax {
+            while end < pending.endIndex, end - start < batchCountMax, bytes < options.applyBatchBytesMax {
                 bytes += pending[end].costBytes
                 end += 1
             }
-            try applyBatch(pending[start..<end], bytes: bytes)
+            do throws(StateMachineError) {
+                try applyBatch(pending[start..<end], bytes: bytes)
+            } catch {
+                guard error.isWantOfRoom else { throw error }
+                pending.removeFirst(start)
+                return pauseForRoom(error)
+            }
+            if batchCountMax < options.applyBatchCountMax {
+                batchCountMax = min(2 * batchCountMax, options.applyBatchCountMax)
+            }
             start = end
         }
         pending.removeAll(keepingCapacity: true)
+        guard roomPauseNanoseconds > 0 else { return }
+        roomPauseNanoseconds = 0
+        gauges.problems.set(.apply, nil)
+        port.roomChanged()
+    }
+
+    /// The first pause is short, because the log gives up its reserve at once and others might take that room.
+    private func pauseForRoom(_ error: StateMachineError) {
+        gauges.problems.set(.apply, "entries after index \(applied.index.rawValue) wait for room: \(error)")
+        port.roomChanged()
+        batchCountMax = 1
+        isPausedForRoom = true
+        roomPauseNanoseconds = min(max(2 * roomPauseNanoseconds, 5_000_000), 1_000_000_000)
+        clock.after(nanoseconds: roomPauseNanoseconds, on: lane) { [self] in
+            // A node that has stopped is closing its state machine.
+            guard !isFinished else { return }
+            isPausedForRoom = false
+            drain()
+        }
     }
 
     private func applyBatch(_ entries: ArraySlice<Entry>, bytes: Int) throws(StateMachineError) {

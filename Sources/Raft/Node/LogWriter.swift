@@ -11,7 +11,7 @@ final class LogWriter: @unchecked Sendable {
     enum Work: Sendable {
         case persist(PersistRequest)
         case load(peer: NodeID, from: LogIndex, through: LogIndex, bytesMax: Int)
-        case compact(through: LogIndex)
+        case compact(ClosedRange<LogIndex>, checkpoint: LogPosition)
         case checkStorage
         case finish(@Sendable () -> Void)
     }
@@ -25,6 +25,11 @@ final class LogWriter: @unchecked Sendable {
     private let report: @Sendable (Input) -> Void
     private let fail: @Sendable (String) -> Void
     private let gauges: NodeGauges
+    private let stateRoom: @Sendable () -> StateRoom
+    /// Requests that are not written yet. They outlast a turn only while no segment can be made for them, which to the
+    /// core is a slow disk.
+    private var pending: [PersistRequest] = []
+    private var isWaitingForRoom = false
     private var spareUnderWay = false
     private var storage: StorageWatch
     /// Bytes of entries written since the free space was asked for.
@@ -35,6 +40,7 @@ final class LogWriter: @unchecked Sendable {
 
     init(
         wal: WriteAheadLog, lane: any Lane, background: any Lane, gauges: NodeGauges,
+        stateRoom: @escaping @Sendable () -> StateRoom = { StateRoom() },
         report: @escaping @Sendable (Input) -> Void,
         fail: @escaping @Sendable (String) -> Void
     ) {
@@ -44,6 +50,7 @@ final class LogWriter: @unchecked Sendable {
         self.background = background
         self.queue = LaneQueue(lane: lane)
         self.gauges = gauges
+        self.stateRoom = stateRoom
         self.report = report
         self.fail = fail
     }
@@ -68,27 +75,50 @@ final class LogWriter: @unchecked Sendable {
     }
 
     private func carryOut(_ taken: [Work]) throws(LogError) {
-        var requests: [PersistRequest] = []
         for work in taken {
             switch work {
             case .persist(let request):
-                requests.append(request)
+                pending.append(request)
             case .load(let peer, let from, let through, let bytesMax):
-                try flush(&requests)
+                try flush()
                 report(.entriesLoaded(peer: peer, from: from, entries: try load(from, through, bytesMax)))
-            case .compact(let through):
-                try flush(&requests)
-                try compact(through: through)
+            case .compact(let range, let checkpoint):
+                try flush()
+                try compact(range, checkpoint: checkpoint)
             case .checkStorage:
+                if gauges.problems.has(.apply) { try wal.releaseReserve() }
                 checkStorage()
             case .finish:
                 break
             }
         }
-        try flush(&requests)
+        try flush()
     }
 
-    private func flush(_ requests: inout [PersistRequest]) throws(LogError) {
+    /// Writes as many of the pending requests as the disk has room for.
+    private func flush() throws(LogError) {
+        var count = pending.count
+        while count > 0 {
+            let requests = count == pending.count ? pending : Array(pending[..<count])
+            if let refusal = try wal.secureRoom(for: requests) {
+                if count == 1 { setWaiting("the log waits: \(refusal)") }
+                count /= 2
+                continue
+            }
+            pending.removeFirst(count)
+            try write(requests)
+            count = min(count, pending.count)
+        }
+        if isWaitingForRoom, pending.isEmpty { setWaiting(nil) }
+    }
+
+    private func setWaiting(_ reason: String?) {
+        isWaitingForRoom = reason != nil
+        gauges.problems.set(.log, reason)
+        checkStorage()
+    }
+
+    private func write(_ requests: [PersistRequest]) throws(LogError) {
         guard let last = requests.last else { return }
         var writtenBytes = 0
         for request in requests {
@@ -97,12 +127,11 @@ final class LogWriter: @unchecked Sendable {
         try wal.append(requests)
         Failpoint.reach(.logSynced, when: writtenBytes > 0)
         gauges.recordLogBatch(requests: requests.count, logBytes: wal.bytesOnDisk)
-        requests.removeAll(keepingCapacity: true)
         report(.persisted(sequence: last.sequence))
         uncheckedBytes += writtenBytes
         if uncheckedBytes >= wal.options.storageCheckBytes {
             checkStorage()
-        } else {
+        } else if !storage.isLow {
             makeSpare()
         }
     }
@@ -125,13 +154,21 @@ final class LogWriter: @unchecked Sendable {
         lane.assertCurrent()
         guard !failed else { return }
         uncheckedBytes = 0
-        let free = freeBytes()
-        let change = storage.observe(freeBytes: free, sparesReady: sparesReady, spareRefused: spareRefused)
+        let state = stateRoom()
+        let free = [freeBytes(), state.freeBytes].compactMap(\.self).min()
+        // A quota refuses what the file system calls free.
+        let isRefused = spareRefused || isWaitingForRoom || gauges.problems.has(.apply)
+        let change = storage.observe(freeBytes: free, sparesReady: sparesReady, spareRefused: isRefused)
+        let segmentBytes = UInt64(wal.options.segmentBytes)
+        gauges.problems.setNearLowMark(storage.isLow || free ?? .max < storage.roomMarkBytes + segmentBytes)
+        gauges.problems.set(.database, state.problem)
         let wanted = storage.isLow ? storage.roomMarkBytes + wal.missingSpareBytes : storage.lowMarkBytes
         let room = StorageRoom(freeBytes: free, wantedBytes: wanted, isLow: storage.isLow)
         gauges.update { $0.storage = room }
         if let isLow = change { report(.storageLow(isLow)) }
-        if !spareRefused, storage.mayPrepareSpare(freeBytes: free) { makeSpare() }
+        // One spare is worth having even below the low mark: it keeps room for votes from other programs.
+        let isFirstSpare = wal.spareCount == 0 && free ?? 0 >= segmentBytes / 2 * 3
+        if !isRefused, isFirstSpare || storage.mayPrepareSpare(freeBytes: free) { makeSpare() }
     }
 
     private var sparesReady: Bool { !wal.needsSpare && !spareUnderWay }
@@ -144,9 +181,7 @@ final class LogWriter: @unchecked Sendable {
     /// Has the next segment zero-filled ahead of need, so that no append waits for it. One that the disk has no room for
     /// harms nothing yet; any other failure is one of a write or a sync, which nothing may outlive.
     private func makeSpare() {
-        guard wal.needsSpare, !spareUnderWay, !storage.isLow || storage.mayPrepareSpare(freeBytes: freeBytes()) else {
-            return
-        }
+        guard wal.needsSpare, !spareUnderWay else { return }
         spareUnderWay = true
         background.submit { [self] in
             var problem: LogError?
@@ -174,11 +209,18 @@ final class LogWriter: @unchecked Sendable {
         return try wal.entries(from: from, through: min(through, wal.lastIndex), bytesMax: bytesMax)
     }
 
-    private func compact(through index: LogIndex) throws(LogError) {
-        guard index > wal.base.index, index <= wal.lastIndex, let term = wal.term(at: index) else { return }
+    private func compact(_ range: ClosedRange<LogIndex>, checkpoint: LogPosition) throws(LogError) {
+        // After an install the state machine can be ahead of a log that is yet to be reset.
+        guard wal.term(at: checkpoint.index) == checkpoint.term else { return }
+        // A little stays even on a full disk, or a follower that lags by a moment would need a snapshot just then.
+        let shortBytes = gauges.problems.isRoomShort ? UInt64(wal.options.segmentBytes / 2) : .max
+        let beyondBudget = wal.lastIndex(beforeNewestBytes: min(wal.options.keepBytesMax, shortBytes))
+        let index = min(max(range.lowerBound, beyondBudget), range.upperBound)
+        guard index > wal.base.index, let term = wal.term(at: index), try wal.secureRoomForCut() else { return }
         let position = LogPosition(index: index, term: term)
         try wal.compact(through: position)
         gauges.recordLogBatch(requests: 0, logBytes: wal.bytesOnDisk)
         report(.compacted(through: position))
+        if storage.isLow { checkStorage() }
     }
 }

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Counters that operators see, written on several lanes, read by anyone. Never used for a decision of the node.
+/// Counters that operators see, written on several lanes, read by anyone. No decision of the node rests on a counter.
 public final class NodeGauges: Sendable {
     public struct Values: Sendable, Equatable {
         public var logSyncs: UInt64 = 0
@@ -13,12 +13,11 @@ public final class NodeGauges: Sendable {
         public var elections: UInt64 = 0
         public var snapshotsSent: UInt64 = 0
         public var snapshotsInstalled: UInt64 = 0
-        /// Why an incoming snapshot was refused or not installed, the last time.
-        public var snapshotProblem: String?
     }
     private let values = Mutex(Values())
+    public let problems: StorageProblems
 
-    public init() {}
+    public init(problems: StorageProblems = StorageProblems()) { self.problems = problems }
     public var current: Values { values.withLock { $0 } }
 
     func update(_ change: (inout Values) -> Void) { values.withLock { change(&$0) } }

@@ -17,6 +17,9 @@ extension RaftNode {
     func received(_ reply: SnapshotReply, _ message: RaftMessage) {
         let status = core.status
         guard message.term == status.term, status.role == .leader, core.listens(to: message) else { return }
+        if reply.refused {
+            gauges.problems.tell("node \(message.from.rawValue) refuses a snapshot; see its status", true)
+        }
         perform(sender.reply(from: message.from, reply, nowNanoseconds: clock.monotonicNanoseconds()))
     }
 
@@ -24,25 +27,32 @@ extension RaftNode {
         switch event {
         case .tick(let now):
             logWriter.tick(nowNanoseconds: now)
+            tendRoom(nowNanoseconds: now)
             // A whole status is too much for every tick of a node that sends nothing.
             if !sender.isIdle {
+                for peer in core.status.peers { sender.caughtUp(peer.peer, through: peer.match) }
+                if gauges.problems.isRoomShort { perform(sender.makeRoom(nowNanoseconds: now)) }
                 perform(sender.tick(log: logPlace, nowNanoseconds: now, isSilent: { core.isSilent($0) }))
             }
         case .pinned(let peer, let work):
             perform(sender.pinned(peer: peer, work: work))
         case .copied(let peer, let result):
+            tellOfCopy(result, for: peer)
             perform(sender.copied(peer: peer, result: result, nowNanoseconds: clock.monotonicNanoseconds()))
         case .chunkRead(let peer, let identifier, let offset, let result):
+            if case .failure(let error) = result { tellOfCopy(.failure(error), for: peer) }
             perform(
                 sender.chunkRead(
                     peer: peer, identifier: identifier, offsetBytes: offset, result: result,
                     nowNanoseconds: clock.monotonicNanoseconds()))
         case .chunkStored(let identifier, let next, let problem):
+            if problem == nil { gauges.problems.set(.snapshotIn, nil) }
             perform(receiver.stored(identifier: identifier, nextOffsetBytes: next, problem: problem))
         case .installFinished(let identifier, let position, let configuration, let problem):
             if let position {
                 // The state machine is durable at `position`; only then may the core forget the log before it.
                 gauges.update { $0.snapshotsInstalled += 1 }
+                gauges.problems.tell("installed a snapshot at \(position)", false)
                 step(.snapshotInstalled(position: position, configuration: configuration))
                 if let configuration { committed(configuration.configuration) }
             }
@@ -102,7 +112,8 @@ extension RaftNode {
                         position: content.position)
                 ])
             case .problem(let text):
-                gauges.update { $0.snapshotProblem = text }
+                commitAtSnapshotRefusal = core.status.commit
+                gauges.problems.set(.snapshotIn, "a snapshot was not taken: \(text)")
             case .reply(let peer, let reply):
                 send(.snapshotReply(reply), to: peer)
             case .discard(let identifier):

@@ -79,6 +79,8 @@ public final class RaftNode: @unchecked Sendable {
     var core: RaftCore
     var sender: SnapshotSender
     var receiver = SnapshotReceiver()
+    var nextRoomNanoseconds: UInt64 = 0
+    var commitAtSnapshotRefusal = LogIndex.zero
     private var inputs: [Input] = []
     private var effects: [Effect] = []
     private var logWork: [LogWriter.Work] = []
@@ -131,7 +133,7 @@ public final class RaftNode: @unchecked Sendable {
         self.door = door
         self.logWriter = LogWriter(
             wal: started.wal, lane: lanes.log, background: lanes.background, gauges: gauges,
-            report: { door.put(.input($0)) }, fail: fail)
+            stateRoom: { machine.room() }, report: { door.put(.input($0)) }, fail: fail)
         let writer = logWriter
         let floor = CompactionFloor(keepEntries: options.compactionKeepEntries)
         self.compactionFloor = floor
@@ -140,11 +142,8 @@ public final class RaftNode: @unchecked Sendable {
             port: Applier.Port(
                 applied: { door.put(.input(.applied($0))) },
                 snapshot: { door.put(.snapshot($0)) },
-                checkpointed: { position in
-                    guard let through = floor.through(checkpoint: position.index) else { return }
-                    writer.submit([.compact(through: through)])
-                },
-                fail: fail))
+                checkpointed: { writer.submit([.compact(floor.cut(checkpoint: $0.index), checkpoint: $0)]) },
+                fail: fail, roomChanged: { writer.submit([.checkStorage]) }))
         door.attach(self)
     }
 
@@ -235,7 +234,6 @@ public final class RaftNode: @unchecked Sendable {
 
     /// The disk is nearly full: what the state machine can vouch for goes from the log at once.
     private func makeRoom(_ isLow: Bool) {
-        compactionFloor.storageLow(isLow)
         if isLow { applyWork.append(.checkpoint) }
         if let room = gauges.current.storage { observers.storageChanged(room) }
     }

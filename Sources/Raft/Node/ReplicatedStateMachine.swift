@@ -108,11 +108,26 @@ public struct IncomingSnapshot: Hashable, Sendable {
 
 public struct StateMachineError: Error, Sendable, CustomStringConvertible {
     public var description: String
-    /// An install failed half-way: only opening the state machine again tells what it holds, so the node must stop.
+    /// An install failed half-way, or a copy met damage: nobody knows what the state machine holds, so the node stops.
     public var leavesStateInDoubt: Bool
-    public init(_ description: String, leavesStateInDoubt: Bool = false) {
+    /// The disk had no room. Nothing was changed, and the call may be repeated.
+    public var isWantOfRoom: Bool
+    public init(_ description: String, leavesStateInDoubt: Bool = false, isWantOfRoom: Bool = false) {
         self.description = description
         self.leavesStateInDoubt = leavesStateInDoubt
+        self.isWantOfRoom = isWantOfRoom
+    }
+}
+
+/// The disk of a state machine, which need not be that of the log.
+public struct StateRoom: Hashable, Sendable {
+    /// nil: the file system does not tell.
+    public var freeBytes: UInt64?
+    /// What the state machine does without at present, for operators.
+    public var problem: String?
+    public init(freeBytes: UInt64? = nil, problem: String? = nil) {
+        self.freeBytes = freeBytes
+        self.problem = problem
     }
 }
 
@@ -121,11 +136,13 @@ public protocol ReplicatedStateMachine: AnyObject, Sendable {
     func appliedPosition() -> AppliedPosition
     /// The digest after the entry at `index`; nil when that is not known (any more). Any thread.
     func digest(at index: LogIndex) -> [UInt8]?
+    /// Any thread.
+    func room() -> StateRoom
 
     // Apply lane only.
 
     /// Applies all of `commands` in one transaction; returns one outcome each. Contiguous with the applied position.
-    /// Any error is fatal for the node: nothing of the batch may then be visible.
+    /// After an error nothing of the batch may be visible. Any error but want of room is fatal for the node.
     func apply(_ commands: [CommittedCommand]) throws(StateMachineError) -> [[UInt8]]
     /// Makes everything applied so far durable; returns the position it covers. The log may be cut up to it.
     func checkpoint() throws(StateMachineError) -> LogPosition
@@ -152,9 +169,14 @@ public protocol ReplicatedStateMachine: AnyObject, Sendable {
     /// Stores a piece of an incoming snapshot; offset 0 starts it anew.
     func writeIncoming(identifier: UInt64, atBytes offset: UInt64, bytes: [UInt8]) throws(StateMachineError)
     func discardIncoming(identifier: UInt64)
+    /// Removes what broken transfers have left, also those of earlier runs.
+    func discardAllIncoming()
 }
 
 extension ReplicatedStateMachine {
+    public func room() -> StateRoom { StateRoom() }
+    public func discardAllIncoming() {}
+
     public func digest(at index: LogIndex) -> [UInt8]? {
         let applied = appliedPosition()
         return applied.position.index == index ? applied.digest : nil

@@ -17,6 +17,19 @@ public enum RunCounter {
     /// repeat a number.
     /// - Parameter incarnation: names the directory and decides its first number, which is 1 for zero.
     public static func next(disk: any Disk, incarnation: UInt64 = 0) throws(DiskError) -> UInt32 {
+        let last = try last(disk: disk, incarnation: incarnation)
+        if try disk.exists(temporaryName) { try disk.remove(temporaryName) }
+        let file = try disk.open(temporaryName, mode: .createNew)
+        defer { file.close() }
+        try file.write(encode(last + 1), atBytes: 0)
+        try file.sync()
+        try disk.rename(temporaryName, to: name)
+        try disk.syncDirectory()
+        return last + 1
+    }
+
+    /// The number before the next one. This changes nothing, and refuses what `next` refuses.
+    public static func last(disk: any Disk, incarnation: UInt64 = 0) throws(DiskError) -> UInt32 {
         var last = UInt32(truncatingIfNeeded: incarnation % firstMax)
         if try !disk.exists(name) {
             try requireUnusedLog(disk)
@@ -32,14 +45,7 @@ public enum RunCounter {
         guard last < numberMax else {
             throw DiskError(.read, path: "\(disk.path)/\(name)", errorNumber: 0, message: "no number is left")
         }
-        if try disk.exists(temporaryName) { try disk.remove(temporaryName) }
-        let file = try disk.open(temporaryName, mode: .createNew)
-        defer { file.close() }
-        try file.write(encode(last + 1), atBytes: 0)
-        try file.sync()
-        try disk.rename(temporaryName, to: name)
-        try disk.syncDirectory()
-        return last + 1
+        return last
     }
 
     /// A directory gets its first number before its log gets its first record.

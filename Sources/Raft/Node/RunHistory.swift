@@ -41,20 +41,22 @@ public struct RunHistory: Hashable, Sendable {
     /// - Parameter random: gives 64 random bits.
     /// - Throws: when the file is damaged or cannot be written; the run must not take place then.
     public static func begin(disk: any Disk, random: () -> UInt64) throws(DiskError) -> RunHistory {
-        var first: UInt64 = 1
-        var marks: [UInt64] = []
-        if let words = try MarkFile.read(name, disk: disk) {
-            guard let start = words.first, start > 0, start < .max / 2, words.count > 1 else {
-                throw MarkFile.damaged(name, disk: disk)
-            }
-            first = start
-            marks = Array(words.dropFirst())
-        }
+        let (first, earlier) = try recorded(disk: disk)
+        var marks = earlier
         marks.append(random())
         let surplus = max(0, marks.count - runsMax)
         let history = RunHistory(first: first + UInt64(surplus), marks: Array(marks.dropFirst(surplus)))
         try MarkFile.write(name, [history.first] + history.marks, disk: disk)
         return history
+    }
+
+    /// The runs so far. This changes nothing, and refuses what `begin` refuses.
+    public static func recorded(disk: any Disk) throws(DiskError) -> (first: UInt64, marks: [UInt64]) {
+        guard let words = try MarkFile.read(name, disk: disk) else { return (1, []) }
+        guard let first = words.first, first > 0, first < .max / 2, words.count > 1 else {
+            throw MarkFile.damaged(name, disk: disk)
+        }
+        return (first, Array(words.dropFirst()))
     }
 
     /// Whether this directory is what became of the one that `run` ran on. A copy put back from before that run is not: it

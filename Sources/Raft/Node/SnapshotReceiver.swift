@@ -29,6 +29,17 @@ struct SnapshotReceiver {
     }
 
     private(set) var incoming: Incoming?
+    /// Calls of `giveUpIfIdle` since the last piece.
+    private var idleCount = 0
+
+    /// Forgets a transfer that has brought nothing during three calls.
+    /// - Returns: whether none is under way now, so that whatever is stored may be removed.
+    mutating func giveUpIfIdle() -> Bool {
+        idleCount += 1
+        if let current = incoming, current.storing || current.installing || idleCount <= 3 { return false }
+        incoming = nil
+        return true
+    }
 
     /// - Parameters:
     ///   - commit: what this node has committed; nothing older is taken.
@@ -40,12 +51,12 @@ struct SnapshotReceiver {
         _ chunk: SnapshotChunk, from: NodeID, commit: LogIndex, applied: LogIndex, formats: ClosedRange<UInt16>,
         hasRoom: Bool
     ) -> [Action] {
+        idleCount = 0
         if incoming?.identifier != chunk.identifier || incoming?.from != from {
             return begin(chunk, from: from, commit: commit, applied: applied, formats: formats, hasRoom: hasRoom)
         }
         guard var current = incoming, !current.storing, !current.installing else { return [] }
         guard hasRoom else {
-            // What is stored stays: the transfer goes on behind it when there is room again.
             incoming = nil
             return [noRoom(chunk, from), refuse(current.identifier, to: from)]
         }

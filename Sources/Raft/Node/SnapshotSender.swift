@@ -93,6 +93,20 @@ struct SnapshotSender {
     /// Nothing is under way and nothing is kept: time changes nothing.
     var isIdle: Bool { transfers.isEmpty && delivered.isEmpty && kept == nil }
 
+    // MARK: Room
+
+    /// What a peer has fetched since its snapshot need not be held for it.
+    mutating func caughtUp(_ peer: NodeID, through index: LogIndex) {
+        guard let place = delivered.firstIndex(where: { $0.peer == peer }) else { return }
+        delivered[place].index = max(delivered[place].index, index)
+    }
+
+    /// Lets go of the copy that nobody is being sent, and of the log for peers that had a moment to fetch it.
+    mutating func makeRoom(nowNanoseconds now: UInt64) -> [Action] {
+        delivered.removeAll { $0.atNanoseconds &+ 3 * limits.resendNanoseconds <= now }
+        return dropKept()
+    }
+
     // MARK: Beginning
 
     mutating func start(peer: NodeID, log: LogPlace, nowNanoseconds now: UInt64) -> [Action] {
@@ -152,8 +166,12 @@ struct SnapshotSender {
     ) -> [Action] {
         var actions: [Action] = []
         switch result {
-        case .failure:
+        case .failure(let error):
             for place in transfers.indices.reversed() where transfers[place].stage == .copying {
+                // A look at the room costs little, so the pause stays short.
+                if error.isWantOfRoom, let known = failures.firstIndex(where: { $0.peer == transfers[place].peer }) {
+                    failures[known].count = min(failures[known].count, 2)
+                }
                 actions += finish(place, position: nil, .failed, now)
             }
         case .success(let file):

@@ -1,6 +1,7 @@
 /// One SQLite connection with its prepared statements.
 ///
 /// It is opened without SQLite's own mutex, so only one thread may use it at a time.
+import CPageSums
 import CSQLite
 
 final class Database {
@@ -28,6 +29,7 @@ final class Database {
 
     /// Distinct texts prepared per connection; queries are composed from few parts, so this is never met in practice.
     private static let statementsMax = 256
+    static let busyMilliseconds: Int32 = 5_000
 
     init(
         path: String, files: any StoreFiles, mode: Mode, cacheBytes: Int, keeping owner: AnyObject? = nil
@@ -40,7 +42,8 @@ final class Database {
             throw StoreError(doing: "open \(path)", message: "out of memory", sqliteCode: code)
         }
         guard code == SQLITE_OK else {
-            let error = Database.error(opened, doing: "open \(path)")
+            var error = Database.error(opened, doing: "open \(path)")
+            if files is PosixStoreFiles, let problem = PosixStoreFiles.lengthProblem(path) { error.message = problem }
             sqlite3_close_v2(opened)
             throw error
         }
@@ -61,7 +64,7 @@ final class Database {
     }
 
     private func configure(mode: Mode, cacheBytes: Int) throws(StoreError) {
-        sqlite3_busy_timeout(handle, 5_000)
+        sqlite3_busy_timeout(handle, Self.busyMilliseconds)
         try setCheckpointsOnClose(false)
         guard rowTest.register(handle) == SQLITE_OK, wordRank.register(handle) == SQLITE_OK,
             WordTokenizer.register(handle, cutter) == SQLITE_OK
@@ -89,13 +92,16 @@ final class Database {
         }
     }
 
-    static func error(_ handle: OpaquePointer, doing: String) -> StoreError {
+    /// - Parameter file: the connection whose file is at fault, if that is another one.
+    static func error(_ handle: OpaquePointer, doing: String, file: OpaquePointer? = nil) -> StoreError {
         let code = sqlite3_extended_errcode(handle)
         var message = sqlite3_errmsg(handle).map { String(cString: $0) } ?? "unknown error"
-        if code == StoreError.changedPage { message = "the disk has changed a page since it was written" }
+        if code == StoreError.changedPage {
+            message = "the disk has changed a page since it was written: page \(mneme_page_sums_changed_page())"
+        }
         // These are about the file, and whoever reads them needs to know which.
         if [SQLITE_FULL, SQLITE_IOERR, SQLITE_CANTOPEN, SQLITE_CORRUPT, SQLITE_NOTADB].contains(code & 0xff),
-            let path = sqlite3_db_filename(handle, "main").map({ String(cString: $0) })
+            let path = sqlite3_db_filename(file ?? handle, "main").map({ String(cString: $0) })
         {
             message += " in \(path), where \(PosixStoreFiles.freeBytesText(path)) are free"
         }

@@ -117,7 +117,7 @@ extension StoreDirectory {
         try removeIncoming(keeping: newest?.identifier)
     }
 
-    private func removeIncoming(keeping identifier: UInt64?) throws(StoreError) {
+    func removeIncoming(keeping identifier: UInt64?) throws(StoreError) {
         let kept = identifier.map { [incomingName($0), incomingName($0) + incomingStateSuffix] } ?? []
         for name in try files.names(in: path) where isIncomingName(name) && !kept.contains(name) {
             try files.remove(path + "/" + name)
@@ -134,6 +134,13 @@ extension MemoryStore {
         return state.syncedBytes
     }
 
+    /// Removes all that came in. Background lane.
+    public func discardAllIncoming() {
+        incoming.withLock { $0 = nil }
+        // A failure costs only space, and the next call tries again.
+        try? directory.removeIncoming(keeping: nil)
+    }
+
     /// Stores a piece of an incoming snapshot; offset 0 starts the file anew. Synced after every `incomingSyncBytes` and
     /// at the end.
     public func writeIncoming(identifier: UInt64, atBytes offset: UInt64, bytes: [UInt8]) throws(StoreError) {
@@ -145,6 +152,12 @@ extension MemoryStore {
             state?.syncedBytes = 0
         }
         let path = incomingSnapshotPath(identifier: identifier)
+        if let total = state?.content.sizeBytes {
+            // Asked at every piece, because other programs may take the room meanwhile.
+            try files.requireRoom(
+                total - min(total, offset), marginBytes: options.snapshotMarginBytes, in: directory.path,
+                doing: "take in a snapshot of \(total) bytes")
+        }
         try files.writePiece(path, atBytes: offset, bytes)
         guard var current = state, current.identifier == identifier else { return }
         let end = offset + UInt64(bytes.count)

@@ -26,6 +26,9 @@ public final class MemoryStore: @unchecked Sendable {
     private var writer: Writer?
     var writerForTests: Writer? { writer }
     private var outgoingAttempts: UInt64 = 0
+    /// The state that was pinned last for a snapshot. Apply lane only.
+    private weak var outgoing: PinnedState?
+    let diskProblem = Mutex<String?>(nil)
     /// Tests stop an install at each of its steps with this.
     var installStep: ((InstallStep) throws(StoreError) -> Void)?
 
@@ -147,7 +150,8 @@ public final class MemoryStore: @unchecked Sendable {
 
     /// Applies entries that follow the applied index without a gap, in one transaction.
     /// - Returns: the encoded outcome of each, in order.
-    /// - Throws: with nothing of the batch applied. The node must stop: the store refuses to go on until reopened.
+    /// - Throws: with nothing of the batch applied. After want of room the call may be repeated. After anything else
+    ///   the node must stop: the store refuses to go on until reopened.
     public func apply(_ batch: [LogCommand]) throws(StoreError) -> [[UInt8]] {
         if batch.isEmpty { return [] }
         let writer = try openWriter("apply")
@@ -155,13 +159,34 @@ public final class MemoryStore: @unchecked Sendable {
         do {
             outcomes = try writer.apply(batch)
             if pool.pins.isDrained { try writer.checkpoint() }
-            if let bytes = writer.checkpointedWALBytes.take() { pool.pins.noteCheckpoint(walBytes: bytes) }
+            if writer.checkpointedWALBytes != nil { try afterCheckpoint(writer) }
         } catch {
             self.writer = nil
+            if error.isWantOfRoom { try resume(after: writer) }
             throw error
         }
         publish(writer)
         return outcomes
+    }
+
+    /// Goes on from the last transaction. The checkpoint lets the next one reuse the room of the write-ahead file.
+    private func resume(after failed: Writer) throws(StoreError) {
+        let fresh = try failed.successor(options: options)
+        guard fresh.context.meta.applied == applied() else { return }
+        writer = fresh
+        _ = try checkpoint()
+    }
+
+    private func afterCheckpoint(_ writer: Writer) throws(StoreError) {
+        if let bytes = writer.checkpointedWALBytes.take() {
+            // Large answers and snapshots take too long to wait for, and have bounds of their own.
+            try writer.restartWriteAheadFile(walBytes: bytes) {
+                pool.hasLoans && pool.pins.isEmpty && outgoing?.isPinned != true
+            }
+            pool.pins.noteCheckpoint(walBytes: bytes)
+        }
+        let problem = writer.problem ?? files.pageSumsProblem(writer.database.path)
+        diskProblem.withLock { $0 = problem }
     }
 
     /// The index for recall first: whoever sees the new applied index finds there what was applied.
@@ -189,6 +214,7 @@ public final class MemoryStore: @unchecked Sendable {
         let writer = try openWriter("checkpoint")
         do {
             try writer.checkpoint()
+            try afterCheckpoint(writer)
         } catch {
             self.writer = nil
             throw error
@@ -278,7 +304,8 @@ public final class MemoryStore: @unchecked Sendable {
         let applied = writer.context.meta.applied
         let path = directory.outgoingPath(index: applied.index, attempt: outgoingAttempts)
         let pinned = try PinnedState(generation: writer.generation, path: path, applied: applied)
-        return { pinned.copy() }
+        outgoing = pinned
+        return { [options] in pinned.copy(marginBytes: options.snapshotMarginBytes) }
     }
 
     /// Where an incoming snapshot may be written; on the same file system as the store.
@@ -318,6 +345,10 @@ public final class MemoryStore: @unchecked Sendable {
         } catch {
             // Past the switch or not, memory and disk may disagree: only a reopen tells.
             writer = nil
+            if error.isWantOfRoom, try directory.current() == old.generation.number {
+                try files.removeDirectory(directory.generationPath(next))
+                writer = old
+            }
             throw error
         }
         // Consumed; what was known of it goes too.

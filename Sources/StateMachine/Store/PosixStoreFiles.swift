@@ -25,17 +25,46 @@ public struct PosixStoreFiles: StoreFiles {
         StoreError(doing: doing, message: String(cString: strerror(code)))
     }
 
+    private static func writeFailure(_ doing: @autoclosure () -> String) -> StoreError {
+        let code = errno
+        var error = failure(doing(), code)
+        error.isWantOfRoom = code == ENOSPC || code == EDQUOT
+        return error
+    }
+
+    public func freeBytes(_ path: String) -> UInt64? {
+        var status = statvfs()
+        guard statvfs(path, &status) == 0, status.f_blocks > 0 else { return nil }
+        return UInt64(status.f_bavail) * UInt64(status.f_frsize)
+    }
+
     /// For messages: bytes that the file system of `path` still has for this user.
     static func freeBytesText(_ path: String) -> String {
-        var status = statvfs()
-        guard statvfs(path, &status) == 0 else { return "an unknown number of bytes" }
-        return "\(UInt64(status.f_bavail) * UInt64(status.f_frsize)) bytes"
+        PosixStoreFiles().freeBytes(path).map { "\($0) bytes" } ?? "an unknown number of bytes"
+    }
+
+    public func pageSumsProblem(_ path: String) -> String? {
+        let code = mneme_page_sums_error(path)
+        guard code != 0 else { return nil }
+        return "cannot \(Self.failure("write \(path)-sums", code)); the next start takes the pages unchecked"
+    }
+
+    /// Why SQLite cannot open a database there, if the length of the path is the reason.
+    static func lengthProblem(_ path: String) -> String? {
+        let parent = StoreDirectory.parent(of: path)
+        guard let system = sqlite3_vfs_find(nil), let resolved = realpath(parent, nil) else { return nil }
+        defer { free(resolved) }
+        let bytes = Int(strlen(resolved)) + path.utf8.count - parent.utf8.count
+        let bytesMax = Int(system.pointee.mxPathname) - "-journal".utf8.count
+        guard bytes > bytesMax else { return nil }
+        return "the path is too long: it has \(bytes) bytes with its links resolved, and SQLite takes at most "
+            + "\(bytesMax). Move the data directory to a shorter path"
     }
 
     // MARK: directories
 
     public func makeDirectory(_ path: String) throws(StoreError) {
-        guard mkdir(path, 0o700) == 0 || errno == EEXIST else { throw Self.failure("make directory \(path)") }
+        guard mkdir(path, 0o700) == 0 || errno == EEXIST else { throw Self.writeFailure("make directory \(path)") }
     }
 
     public func removeEmptyDirectory(_ path: String) throws(StoreError) {
@@ -119,7 +148,7 @@ public struct PosixStoreFiles: StoreFiles {
     public func writePiece(_ path: String, atBytes offset: UInt64, _ bytes: [UInt8]) throws(StoreError) {
         let flags = O_WRONLY | O_CREAT | O_CLOEXEC | (offset == 0 ? O_TRUNC : 0)
         let descriptor = open(path, flags, 0o600)
-        guard descriptor >= 0 else { throw Self.failure("create \(path)") }
+        guard descriptor >= 0 else { throw Self.writeFailure("create \(path)") }
         defer { close(descriptor) }
         var done = 0
         while done < bytes.count {
@@ -128,7 +157,7 @@ public struct PosixStoreFiles: StoreFiles {
                 return pwrite(descriptor, base + done, bytes.count - done, off_t(offset) + off_t(done))
             }
             if step < 0 && errno == EINTR { continue }
-            guard step > 0 else { throw Self.failure("write \(path)") }
+            guard step > 0 else { throw Self.writeFailure("write \(path)") }
             done += step
         }
     }

@@ -67,6 +67,12 @@ final class ReaderPool: @unchecked Sendable {
         return currentIndex
     }
 
+    var hasLoans: Bool {
+        pthread_mutex_lock(mutex)
+        defer { pthread_mutex_unlock(mutex) }
+        return lent > 0
+    }
+
     /// Blocks until a connection is free.
     func borrow() throws(StoreError) -> Loan {
         pthread_mutex_lock(mutex)

@@ -30,6 +30,8 @@ final class PinnedState: @unchecked Sendable {
     // Sendable: the connection is inside a lock and is taken out by the one call that copies; before and after that call
     // nobody can reach it.
     private let held: Mutex<Database?>
+    private let isReleased = Atomic<Bool>(false)
+    private let sourcePath: String
     private let path: String
     private let files: any StoreFiles
     private let applied: AppliedState
@@ -46,6 +48,7 @@ final class PinnedState: @unchecked Sendable {
             throw StoreError(
                 doing: "prepare a snapshot", message: "pinned index \(pinned.applied.index), not \(applied.index)")
         }
+        self.sourcePath = generation.databasePath
         self.path = path
         self.files = generation.directory.files
         self.applied = applied
@@ -62,20 +65,28 @@ final class PinnedState: @unchecked Sendable {
         }
     }
 
-    func copy() -> Result<StoreSnapshot, StoreError> {
+    /// Whether the state still keeps the write-ahead file from being reused.
+    var isPinned: Bool { !isReleased.load(ordering: .relaxed) }
+
+    /// - Parameter marginBytes: the copy is given up as soon as it would leave less than this free.
+    func copy(marginBytes: UInt64) -> Result<StoreSnapshot, StoreError> {
         guard let source = take() else {
             return .failure(StoreError(doing: "copy a snapshot", message: "this pinned state was copied already"))
         }
-        do {
-            try copyPages(from: source)
+        do throws(StoreError) {
+            try copyPages(from: source, marginBytes: marginBytes)
+            let damage = try findDamage()
             try files.syncFile(path)
+            if let damage {
+                throw StoreError(doing: "copy a snapshot of \(sourcePath)", message: damage, sqliteCode: SQLITE_CORRUPT)
+            }
             return .success(
                 StoreSnapshot(
                     index: applied.index, term: applied.term, path: path, sizeBytes: try files.size(path),
                     sha256: try files.digest(path), format: format))
         } catch {
             do {
-                try files.remove(path)
+                for suffix in ["", "-wal", "-shm"] { try files.remove(path + suffix) }
             } catch let second {
                 return .failure(
                     StoreError(
@@ -86,19 +97,49 @@ final class PinnedState: @unchecked Sendable {
     }
 
     /// The backup reads through the open transaction, so later commits are invisible to it.
-    private func copyPages(from source: Database) throws(StoreError) {
+    private func copyPages(from source: Database, marginBytes: UInt64) throws(StoreError) {
+        defer { isReleased.store(true, ordering: .relaxed) }
+        let pageBytes = try source.integer("PRAGMA page_size")
+        func requireRoom(pages: Int64) throws(StoreError) {
+            try files.requireRoom(
+                UInt64(pages * pageBytes), marginBytes: marginBytes, in: StoreDirectory.parent(of: path),
+                doing: "copy a snapshot")
+        }
         try files.remove(path)
+        try requireRoom(pages: try source.integer("PRAGMA page_count"))
         let target = try Database(path: path, files: files, mode: .readWrite, cacheBytes: 1 << 20)
         try target.execute("PRAGMA journal_mode = OFF")
         try target.execute("PRAGMA synchronous = OFF")
         guard let backup = sqlite3_backup_init(target.handle, "main", source.handle, "main") else {
             throw Database.error(target.handle, doing: "copy a snapshot to \(path)")
         }
-        let step = sqlite3_backup_step(backup, -1)
+        var step = SQLITE_OK
+        do throws(StoreError) {
+            while step == SQLITE_OK {
+                step = sqlite3_backup_step(backup, 256)
+                // Writes go on meanwhile, and so do other programs.
+                if step == SQLITE_OK { try requireRoom(pages: Int64(sqlite3_backup_remaining(backup))) }
+            }
+        } catch {
+            sqlite3_backup_finish(backup)
+            throw error
+        }
         let finish = sqlite3_backup_finish(backup)
         guard step == SQLITE_DONE, finish == SQLITE_OK else {
-            throw Database.error(target.handle, doing: "copy a snapshot to \(path)")
+            let file = step == StoreError.changedPage ? source : target
+            throw Database.error(target.handle, doing: "copy a snapshot to \(path)", file: file.handle)
         }
+        try source.execute("COMMIT")
+    }
+
+    /// A damaged page whose sum was not known is copied as it is. Every receiver would refuse such a copy by this same
+    /// check, again and again, and the node that has the damage would never learn of it.
+    private func findDamage() throws(StoreError) -> String? {
+        let copy = try Database(path: path, files: files, mode: .readWrite, cacheBytes: 8 << 20)
+        // Nothing is written; this only removes the empty write-ahead file at the end.
+        try copy.setCheckpointsOnClose(true)
+        let report = try copy.text("PRAGMA quick_check(1)")
+        return report.hasSameBytes(as: "ok") ? nil : report.split(separator: "\n").joined(separator: " ")
     }
 }
 

@@ -9,11 +9,14 @@ public struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
     public var message: String
     /// SQLite's extended result code; 0 when SQLite was not the one that refused.
     public var sqliteCode: Int32
+    /// The disk had no room for a write. A failed sync never counts as that, because it may have lost something.
+    public var isWantOfRoom: Bool
 
-    public init(doing: String, message: String, sqliteCode: Int32 = 0) {
+    public init(doing: String, message: String, sqliteCode: Int32 = 0, isWantOfRoom: Bool = false) {
         self.doing = doing
         self.message = message
         self.sqliteCode = sqliteCode
+        self.isWantOfRoom = isWantOfRoom || sqliteCode == SQLITE_FULL || sqliteCode == StoreError.sharedMemorySize
     }
 
     public var description: String {
@@ -30,9 +33,11 @@ public struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
     // imported.
     static let changedPage = SQLITE_IOERR | 32 << 8
     private static let virtualTable = SQLITE_CORRUPT | 1 << 8
+    /// SQLITE_IOERR_SHMSIZE: the index of the write-ahead file could not grow.
+    private static let sharedMemorySize = SQLITE_IOERR | 19 << 8
 
     /// The same error with the larger task in front.
     func within(_ outer: String) -> StoreError {
-        StoreError(doing: "\(outer): \(doing)", message: message, sqliteCode: sqliteCode)
+        StoreError(doing: "\(outer): \(doing)", message: message, sqliteCode: sqliteCode, isWantOfRoom: isWantOfRoom)
     }
 }

@@ -8,6 +8,10 @@ public protocol StoreFiles: Sendable {
     var sqliteFileSystem: String? { get }
     /// Whether all work must happen on the calling thread, as on simulated files whose every operation has its place.
     var isSingleThreaded: Bool { get }
+    /// What the file system of `path` still has for this user; nil when it does not tell.
+    func freeBytes(_ path: String) -> UInt64?
+    /// Why the page sums of this database could not be written the last time; nil when they were, or none are kept.
+    func pageSumsProblem(_ path: String) -> String?
 
     /// A directory that is there already is fine.
     func makeDirectory(_ path: String) throws(StoreError)
@@ -33,6 +37,15 @@ public protocol StoreFiles: Sendable {
 }
 
 extension StoreFiles {
+    /// Throws want of room unless `bytes` more fit into `directory` and still leave the margin free.
+    func requireRoom(_ bytes: UInt64, marginBytes: UInt64, in directory: String, doing: String) throws(StoreError) {
+        guard let free = freeBytes(directory), free < marginBytes || free - marginBytes < bytes else { return }
+        throw StoreError(
+            doing: doing,
+            message: "the disk of \(directory) is too full: \(bytes) bytes are needed and \(marginBytes) have to stay "
+                + "free, but \(free) are free", isWantOfRoom: true)
+    }
+
     /// After return the file at `path` holds exactly `bytes`, also after power loss; before, what it held.
     func replace(_ path: String, with bytes: [UInt8], directory: String) throws(StoreError) {
         let temporary = path + ".tmp"

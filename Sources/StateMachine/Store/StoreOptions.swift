@@ -21,10 +21,17 @@ public struct StoreOptions: Hashable, Sendable {
     /// Bytes of outcomes kept at most; the oldest go first. Equal on every node.
     public var outcomeBytesMax: Int64 = 256 << 20
     /// `apply` itself has the write-ahead file moved into the database when about this many bytes were written since
-    /// the last `checkpoint`, so that the file stays bounded (by about twice this) whoever forgets to ask.
+    /// the last `checkpoint`, so that the file stays bounded (by about four times this) whoever forgets to ask.
     public var walCheckpointBytes: Int64 = 32 << 20
     /// An incoming snapshot is made durable after every so many bytes; so much at most is sent again after a restart.
     public var incomingSyncBytes: UInt64 = 16 << 20
+    /// A snapshot is made or taken in only while it leaves this much of the disk free.
+    public var snapshotMarginBytes: UInt64 = 0
+    /// The file of vectors is written only if it leaves this much of the disk free.
+    public var vectorMarginBytes: Int {
+        get { vectorKeeper.freeBytesMin }
+        set { vectorKeeper.freeBytesMin = newValue }
+    }
     /// Whose vectors are kept in memory for recall; nil: none. What is replicated does not depend on it.
     public var vectorModel: VectorModel?
     /// When they are linked, and written to their file.

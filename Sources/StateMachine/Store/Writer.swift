@@ -16,6 +16,10 @@ final class Writer {
     /// How much of the write-ahead file was in use at the last checkpoint, until somebody takes note of it.
     var checkpointedWALBytes: Int64?
     private let background = BackgroundCheckpoint()
+    /// Why the write-ahead file could not be emptied at the last checkpoint.
+    private(set) var problem: String?
+    /// How often in a row readers were waited for in vain.
+    private var vainWaitCount = 0
 
     init(generation: Generation, options: StoreOptions) throws(StoreError) {
         self.generation = generation
@@ -27,6 +31,13 @@ final class Writer {
         self.context = try ApplyContext(database: database, options: options)
         self.checkpointBytes = options.walCheckpointBytes
         self.pageBytes = try database.integer("PRAGMA page_size")
+        try database.execute("PRAGMA journal_size_limit = \(2 * checkpointBytes)")
+    }
+
+    /// A writer with the counters that the database has, to go on after a transaction that was rolled back.
+    func successor(options: StoreOptions) throws(StoreError) -> Writer {
+        try background.wait()
+        return try Writer(generation: generation, options: options)
     }
 
     func apply(_ batch: [LogCommand]) throws(StoreError) -> [[UInt8]] {
@@ -64,7 +75,7 @@ final class Writer {
         if background.isFinished || bytesWritten >= 2 * checkpointBytes {
             try checkpoint()
         } else if bytesWritten >= checkpointBytes && !background.isRunning {
-            try background.start(generation)
+            if try hasRoomToMove() { try background.start(generation) }
         }
     }
 
@@ -73,14 +84,67 @@ final class Writer {
         try background.wait()
         var frames: Int32 = 0
         var moved: Int32 = 0
-        let code = sqlite3_wal_checkpoint_v2(
-            database.handle, "main", SQLITE_CHECKPOINT_PASSIVE, &frames, &moved)
-        guard code == SQLITE_OK else { throw Database.error(database.handle, doing: "checkpoint \(database.path)") }
+        var code = SQLITE_FULL
+        if try hasRoomToMove() {
+            code = sqlite3_wal_checkpoint_v2(database.handle, "main", SQLITE_CHECKPOINT_PASSIVE, &frames, &moved)
+        }
+        guard code == SQLITE_OK || code == SQLITE_FULL else {
+            throw Database.error(database.handle, doing: "checkpoint \(database.path)")
+        }
+        problem = code == SQLITE_FULL ? "\(database.path) waits for room to take in its write-ahead file" : nil
         // With readers in the way SQLite may have copied, and then also synced, nothing. Frames in a synced write-ahead
         // file are as durable as pages in the database. (That file carries no locks, so opening it beside SQLite is safe.)
-        if moved < frames { try database.files.syncFile(database.path + "-wal") }
-        checkpointedWALBytes = Int64(frames) * pageBytes
+        if code == SQLITE_FULL || moved < frames { try database.files.syncFile(database.path + "-wal") }
+        checkpointedWALBytes = code == SQLITE_FULL ? nil : Int64(frames) * pageBytes
         bytesWritten = 0
         durableIndex = context.meta.applied.index
+    }
+
+    /// A checkpoint that cannot finish would only take the last room from the write-ahead file.
+    private func hasRoomToMove() throws(StoreError) -> Bool {
+        let bytes = UInt64(try database.integer("PRAGMA page_count") * pageBytes)
+        guard let free = database.files.freeBytes(database.path), free < bytes else { return true }
+        return try database.files.size(database.path) + free >= bytes
+    }
+
+    /// SQLite begins its write-ahead file anew only when no reader uses it, and reads that overlap never leave such a
+    /// moment. So once the file is twice its allowance, writing pauses until the reads under way have ended. New reads
+    /// are not held up.
+    /// - Parameters:
+    ///   - walBytes: what the checkpoint just before found in use.
+    ///   - isWorthWaiting: whether those in the way may be short reads.
+    func restartWriteAheadFile(walBytes: Int64, isWorthWaiting: () -> Bool) throws(StoreError) {
+        guard walBytes >= 2 * checkpointBytes else {
+            vainWaitCount = 0
+            return
+        }
+        // The file shrinks with the next write, but a disk that it has filled lets none come.
+        let isOversized = walBytes >= 3 * checkpointBytes
+        let mode = isOversized ? SQLITE_CHECKPOINT_TRUNCATE : SQLITE_CHECKPOINT_RESTART
+        // A second at first. After a wait in vain the next is twice as long, and comes when the file has doubled.
+        let isDue = walBytes >> vainWaitCount >= 2 * checkpointBytes
+        var triesLeft = isDue ? 200 << min(vainWaitCount, 3) : 0
+        defer { sqlite3_busy_timeout(database.handle, Database.busyMilliseconds) }
+        var (code, isWaiting) = (SQLITE_BUSY, true)
+        while code & 0xff == SQLITE_BUSY, isWaiting {
+            isWaiting = triesLeft > 0 && isWorthWaiting()
+            triesLeft -= 1
+            // One long try could wait for ever on a lock that newer readers have taken over.
+            sqlite3_busy_timeout(database.handle, isWaiting ? 5 : 0)
+            code = sqlite3_wal_checkpoint_v2(database.handle, "main", mode, nil, nil)
+        }
+        if code == SQLITE_OK {
+            vainWaitCount = 0
+            if isOversized { try database.files.syncFile(database.path + "-wal") }
+            return
+        }
+        guard code & 0xff == SQLITE_BUSY || code == SQLITE_FULL else {
+            throw Database.error(database.handle, doing: "checkpoint \(database.path)")
+        }
+        if isDue, triesLeft < 0 { vainWaitCount += 1 }
+        if walBytes > 8 * checkpointBytes {
+            problem =
+                "\(database.path)-wal has grown to \(walBytes) bytes: a snapshot or another program reads an old state"
+        }
     }
 }

@@ -68,6 +68,24 @@ struct DirectoryRebuildTests {
                 == ["node", "node.damaged-1", "node.damaged-2", "node.damaged-3"])
     }
 
+    @Test(arguments: ["log", "store"])
+    func `a part that is linked to another disk stays there, and all is set aside inside`(_ part: String) throws {
+        let directory = TemporaryDirectory()
+        let path = try used(directory)
+        let (log, store) = (try files(path + "/log"), try files(path + "/store"))
+        let volume = directory.path + "/volume"
+        try FileManager.default.moveItem(atPath: "\(path)/\(part)", toPath: volume)
+        try FileManager.default.createSymbolicLink(atPath: "\(path)/\(part)", withDestinationPath: volume)
+        #expect(try rebuild(path).setAside == path + "/damaged-1")
+        #expect(try rebuild(path, node: 5).setAside == path + "/damaged-2")
+        for (name, before) in [("log", log), ("store", store)] {
+            #expect(
+                try files(URL(fileURLWithPath: "\(path)/damaged-1/\(name)").resolvingSymlinksInPath().path) == before)
+        }
+        #expect(try FileManager.default.destinationOfSymbolicLink(atPath: "\(path)/\(part)") == volume)
+        #expect(!FileManager.default.fileExists(atPath: path + "/store/state.db"))
+    }
+
     @Test("cut short after any step and called again, it ends the same")
     func resumes() throws {
         let directory = TemporaryDirectory()

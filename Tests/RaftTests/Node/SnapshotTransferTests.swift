@@ -118,17 +118,24 @@ import Testing
         _ = deposed.abandonAll(nowNanoseconds: 0)
         #expect(deposed.heldIndex == nil)
         let floor = CompactionFloor(keepEntries: 5)
-        #expect(floor.through(checkpoint: LogIndex(5)) == nil)
-        #expect(floor.through(checkpoint: LogIndex(90)) == LogIndex(85))
+        #expect(floor.cut(checkpoint: LogIndex(5)) == LogIndex(0)...LogIndex(5))
+        #expect(floor.cut(checkpoint: LogIndex(90)) == LogIndex(85)...LogIndex(90))
         floor.hold(LogIndex(50))
-        #expect(floor.through(checkpoint: LogIndex(90)) == LogIndex(50))
-        #expect(floor.through(checkpoint: LogIndex(20)) == LogIndex(15))
-        floor.storageLow(true)
-        #expect(
-            floor.through(checkpoint: LogIndex(20)) == LogIndex(20), "nothing is kept while the disk is nearly full")
-        #expect(floor.through(checkpoint: LogIndex(90)) == LogIndex(50), "but what a transfer under way will need")
-        floor.storageLow(false)
-        #expect(floor.through(checkpoint: LogIndex(20)) == LogIndex(15))
+        #expect(floor.cut(checkpoint: LogIndex(90)) == LogIndex(50)...LogIndex(50), "also beyond the budget")
+        #expect(floor.cut(checkpoint: LogIndex(20)) == LogIndex(15)...LogIndex(20))
+    }
+
+    @Test func `when room is short, an unused copy and the log held after a delivery are given up`() {
+        var deposed = begun()
+        _ = deposed.abandonAll(nowNanoseconds: 0)
+        #expect(deposed.makeRoom(nowNanoseconds: 0).count == 1 && deposed.isIdle)
+        var sender = begun()
+        #expect(sender.makeRoom(nowNanoseconds: 1 << 40).isEmpty && sender.heldIndex != nil, "a transfer goes on")
+        _ = answer(&sender, 100, installed: true)
+        sender.caughtUp(NodeID(2), through: LogIndex(900))
+        #expect(sender.heldIndex == LogIndex(900))
+        _ = sender.makeRoom(nowNanoseconds: 1 << 40)
+        #expect(sender.heldIndex == nil)
     }
 
     @Test func `a doubled answer does not double the rest of the transfer`() {

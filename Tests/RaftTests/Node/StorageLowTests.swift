@@ -223,22 +223,42 @@ private final class Harness {
         #expect(try allEntries(log).count == entries && entries == 25)
     }
 
-    @Test func `the reserve is worth what it costs: without it the same disk ends the node sooner`() throws {
+    @Test func `a log that has used up its reserve waits for room, reports nothing meanwhile, and then goes on`() throws
+    {
         func segmentsWritten(reserve: Int) throws -> Int {
             let disk = MemoryDisk()
             let harness = try Harness(disk: disk, options: options(reserve: reserve))
             disk.setCapacity(bytes: try used(disk))
-            while harness.failure == nil, harness.wal.segmentCount < 10 { harness.append(1) }
-            #expect(harness.failure?.contains("no room for log file memory/") == true)
-            #expect(harness.failure?.contains("8192 bytes are needed, 0 bytes are free") == true)
-            #expect(harness.lastPersisted().map { $0 < harness.sequenceGiven } == true, "what failed is not reported")
-            let kept = try allEntries(harness.wal.reopened(disk, options(reserve: reserve)))
-            #expect(UInt64(kept.count) == harness.sequenceGiven - 1, "nothing that was reported is lost")
-            return harness.wal.segmentCount
+            harness.append(200)
+            let said = try #require(harness.gauges.problems.current.first).text
+            #expect(said.contains("no room for log file memory/") && said.contains("8192 bytes are needed, 0 bytes"))
+            #expect(harness.lastPersisted() == harness.wal.lastIndex.rawValue && harness.wal.lastIndex < LogIndex(200))
+            let count = harness.wal.segmentCount
+            disk.setCapacity(bytes: nil)
+            harness.tick(1)
+            #expect(harness.failure == nil && harness.gauges.problems.current.isEmpty && harness.lastPersisted() == 200)
+            #expect(try allEntries(harness.wal.reopened(disk, options(reserve: reserve))).count == 200)
+            return count
         }
         #expect(try segmentsWritten(reserve: 0) == 2)
         #expect(try segmentsWritten(reserve: 1) == 3)
         #expect(try segmentsWritten(reserve: 3) == 5)
+    }
+
+    @Test func `the log is cut to its budget in bytes, but not beyond what is held or for another term`() throws {
+        var options = options()
+        options.keepBytesMax = 6_000
+        let harness = try Harness(disk: MemoryDisk(), options: options)
+        harness.append(200)
+        func base(limit: UInt64, term: UInt64 = 1) -> UInt64 {
+            let checkpoint = LogPosition(index: LogIndex(200), term: Term(term))
+            harness.writer.submit([.compact(LogIndex.zero...LogIndex(limit), checkpoint: checkpoint)])
+            harness.settle()
+            return harness.wal.base.index.rawValue
+        }
+        #expect(base(limit: 200, term: 2) == 0)
+        #expect(base(limit: 50) == 50)
+        #expect((170...180).contains(base(limit: 200)), "an entry takes 288 bytes")
     }
 
     @Test func `when the spare itself is refused the space is low, and the files are made once there is room`() throws {

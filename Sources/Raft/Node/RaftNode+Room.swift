@@ -1,0 +1,38 @@
+/// Gives room back while the disk is short of it. Core lane only.
+extension RaftNode {
+    private static let roomIntervalNanoseconds: UInt64 = 1_000_000_000
+
+    /// This is repeated once a second, because what a reader or a transfer held the last time may be free now.
+    func tendRoom(nowNanoseconds now: UInt64) {
+        guard now >= nextRoomNanoseconds else { return }
+        nextRoomNanoseconds = now &+ Self.roomIntervalNanoseconds
+        guard gauges.problems.isRoomShort else { return }
+        applier.submit([.checkpoint])
+        if receiver.giveUpIfIdle() { lanes.background.submit { [machine] in machine.discardAllIncoming() } }
+        forgetNeedlessSnapshots()
+    }
+
+    /// A snapshot that nobody needs any more is no problem, although it never succeeded.
+    private func forgetNeedlessSnapshots() {
+        let status = core.status
+        if status.role != .leader
+            || status.peers.allSatisfy({ $0.match >= status.base.index || core.isSilent($0.peer) })
+        {
+            gauges.problems.set(.snapshotOut, nil)
+        }
+        if status.commit > commitAtSnapshotRefusal { gauges.problems.set(.snapshotIn, nil) }
+    }
+
+    func tellOfCopy(_ result: Result<SnapshotFile, StateMachineError>, for peer: NodeID) {
+        switch result {
+        case .success(let file):
+            gauges.problems.set(.snapshotOut, nil)
+            gauges.problems.tell(
+                "sending node \(peer.rawValue) a snapshot of \(file.sizeBytes) bytes at \(file.position)", false)
+        case .failure(let error) where error.leavesStateInDoubt:
+            fail("the state machine is damaged: \(error). mneme recover --from-peers rebuilds this node")
+        case .failure(let error):
+            gauges.problems.set(.snapshotOut, "the snapshot for node \(peer.rawValue) waits: \(error)")
+        }
+    }
+}

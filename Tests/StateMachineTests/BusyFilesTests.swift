@@ -1,0 +1,109 @@
+/// The files of the store beside readers, a full disk, and damage that nobody reads.
+import Foundation
+import Synchronization
+import Testing
+
+@testable import StateMachine
+
+@Suite struct BusyFilesTests {
+    private static let allowance: Int64 = 256 << 10
+    private let test: TestStore
+    private var path: String { test.directory.path + "/generation-1/state.db" }
+
+    init() throws {
+        var options = StoreOptions()
+        options.walCheckpointBytes = Self.allowance
+        test = try TestStore(options: options)
+    }
+
+    private func write(_ number: Int) throws {
+        try test.apply(.store(storing("m\(number)", content: String(repeating: ".", count: 5_000))))
+    }
+    private func walBytes() throws -> Int64 { Int64(try PosixStoreFiles().size(path + "-wal")) }
+
+    /// Two readers, of which each ends its read only when the other has begun a newer one.
+    private final class Relay: Sendable {
+        let isOver = Atomic<Bool>(false)
+        let turns = [DispatchSemaphore(value: 0), DispatchSemaphore(value: 0)]
+        let begun = DispatchSemaphore(value: 0)
+        private let count = Atomic<Int>(0)
+
+        func run(_ store: MemoryStore, _ own: Int) throws {
+            while !isOver.load(ordering: .relaxed) {
+                try store.read { reader throws(StoreError) in
+                    _ = try reader.count()
+                    let number = count.add(1, ordering: .relaxed).oldValue
+                    (number == 0 ? begun : turns[1 - own]).signal()
+                    _ = turns[own].wait(timeout: .now() + 5)
+                    // A read takes a while; nothing ever signals this.
+                    _ = DispatchSemaphore(value: 0).wait(timeout: .now() + .milliseconds(20))
+                }
+            }
+            turns[1 - own].signal()
+        }
+    }
+
+    @Test func `the write-ahead file stays bounded beside reads that always overlap`() throws {
+        let (relay, group, store) = (Relay(), DispatchGroup(), test.store)
+        for own in 0..<2 {
+            group.enter()
+            Thread.detachNewThread {
+                #expect(throws: Never.self) { try relay.run(store, own) }
+                group.leave()
+            }
+        }
+        defer {
+            relay.isOver.store(true, ordering: .relaxed)
+            group.wait()
+        }
+        try #require(relay.begun.wait(timeout: .now() + 30) == .success)
+        var largest: Int64 = 0
+        for number in 0..<200 {
+            try write(number)
+            largest = max(largest, try walBytes())
+        }
+        #expect(largest < 10 * Self.allowance)
+    }
+
+    @Test func `a write-ahead file that a snapshot let grow says so, and shrinks without a further write`() throws {
+        let copy = try test.store.prepareSnapshot()
+        for number in 0..<100 { try write(number) }
+        #expect(try walBytes() > 10 * Self.allowance)
+        #expect(test.store.room().problem?.contains("has grown") == true)
+        #expect(try copy().get().index == 0)
+        _ = try test.store.checkpoint()
+        #expect(try walBytes() <= 2 * Self.allowance && test.store.room().problem == nil)
+    }
+
+    @Test func `a batch that found no room is applied later as if nothing had happened`() throws {
+        try write(0)
+        try #require(test.store.writerForTests).database.execute("PRAGMA max_page_count = 1")
+        let commands = (1..<20).map {
+            envelope(.store(storing("m\($0)", content: String(repeating: "a ", count: 900))), key: "k\($0)")
+        }
+        let error = #expect(throws: StoreError.self) { try test.apply(commands) }
+        #expect(error?.isWantOfRoom == true && test.store.applied().index == 1)
+        // The limit went with the connection that failed.
+        _ = try test.store.apply(Array(test.log.dropFirst()))
+        let other = try TestStore()
+        _ = try other.store.apply(test.log)
+        #expect(try other.dump() == test.dump() && test.store.problems() == [])
+    }
+
+    @Test func `a damaged page whose sum is not known is named by the node that copies it`() throws {
+        for number in 0..<20 { try write(number) }
+        let page = try test.store.examine { database throws(StoreError) in
+            try database.execute("PRAGMA wal_checkpoint(TRUNCATE)")
+            return try database.integer("SELECT rootpage FROM sqlite_master WHERE name = 'registers'")
+        }
+        test.store.close()
+        try FileManager.default.removeItem(atPath: path + "-sums")
+        try PosixStoreFiles().writePiece(path, atBytes: UInt64(page - 1) * 4_096, [UInt8](repeating: 0x55, count: 64))
+        try test.reopen()
+        let error = #expect(throws: StoreError.self) { try test.store.prepareSnapshot()().get() }
+        #expect(
+            error?.isDamage == true && error?.message.lowercased().contains("page \(page)") == true,
+            "\(error?.message ?? "")")
+        #expect(try PosixStoreFiles().names(in: test.directory.path) == ["CURRENT", "generation-1"])
+    }
+}
