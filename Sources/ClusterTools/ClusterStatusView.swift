@@ -41,7 +41,28 @@ public struct ClusterStatusView: Sendable {
                 table.add([endpoint.description, "-", "-", "-", "-", "-", "-", "-", "-", "-", "-", reason])
             }
         }
-        return table.text + otherMembers + peers + clusterWarning
+        return table.text + otherMembers + storage + peers + clusterWarning
+    }
+
+    /// What each node keeps on its disk, and what waits there. Nodes of earlier builds do not say.
+    private var storage: String {
+        let parts = ["database", "write_ahead", "log", "spares", "snapshots", "vectors"]
+        var table = TextTable((["disk of"] + parts + ["free"]).map { ($0.uppercased(), .left) })
+        let size = { (value: JSONValue?) in value?.integerValue.map { Self.bytes(UInt64(clamping: $0)) } ?? "-" }
+        let reports = sights.compactMap(\.report).filter { $0.document["storage"]?["parts"] != nil }
+        var warnings = ""
+        for report in reports {
+            let storage = report.document["storage"]
+            let cells = parts.map { name -> String in
+                let part = storage?["parts"]?[name]
+                return "\(size(part?["bytes"])) (\(part?["percent"]?.text ?? "-")%)"
+            }
+            table.add(["node \(report.nodeID)"] + cells + [size(storage?["free_bytes"])])
+            for problem in storage?["problems"]?.arrayValue ?? [] {
+                warnings += "\nWARNING: node \(report.nodeID): \(problem.stringValue ?? "")"
+            }
+        }
+        return reports.isEmpty ? "" : "\n\n" + table.text + warnings
     }
 
     /// Members that none of the endpoints is, as the most recent of the nodes that answer knows them.

@@ -103,6 +103,8 @@ public struct NodeStatus: Sendable {
             self.isDisputed = isDisputed
         }
     }
+    /// nil for a service without a data directory.
+    public var storage: StorageReport?
     /// This node's place in the cluster: a role of a member, `removed`, or `unknown` while it waits to be told.
     public var membership: String
     /// Everybody, this node included.

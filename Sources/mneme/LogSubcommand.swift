@@ -1,6 +1,7 @@
 import ArgumentParser
 import Foundation
 import Raft
+import Server
 
 /// `mneme log inspect DIR`: prints and verifies a log without changing it.
 struct LogSubcommand: ParsableCommand {
@@ -30,7 +31,7 @@ struct LogSubcommand: ParsableCommand {
             do {
                 let inner = "\(directory)/log"
                 let path = FileManager.default.fileExists(atPath: inner) ? inner : directory
-                report = LogInspector.inspect(disk: try PosixDisk(path: path, access: .inspect))
+                report = try LogCheck.inspect(path: path)
                 if json {
                     let encoder = JSONEncoder()
                     encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]

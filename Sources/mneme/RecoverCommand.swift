@@ -1,6 +1,6 @@
 /// `mneme recover`: a node whose directory is damaged starts anew and gets everything from its peers.
 ///
-/// The cluster is asked first, so that a refusal leaves the directory untouched.
+/// The directory is checked, then the cluster is asked, and only then is the directory changed.
 import ArgumentParser
 import Client
 import ClusterTools
@@ -15,7 +15,7 @@ struct RecoverCommand: AsyncParsableCommand {
             mneme recover --from-peers http://10.0.0.1:9077 --data-dir n3 --replaces 3 --advertise 10.0.0.3:9177
 
             For a stopped node that refuses to start because its log or database is damaged, while a majority of the others
-            runs. The cluster takes in a new node with a new id in its place; the old directory is renamed, not deleted.
+            runs. The cluster takes in a new node with a new id in its place; the old directory is set aside, not deleted.
             Then start it with: mneme serve --data-dir DIR. Nothing is lost: what was acknowledged is on a majority.
             """)
 
@@ -44,7 +44,7 @@ struct RecoverCommand: AsyncParsableCommand {
         }
         do {
             let ticket = try await ClusterJoin(endpoints: endpoints).askForPlace(
-                of: replaces ?? found?.nodeID, at: address)
+                of: replaces ?? found?.nodeID, at: address, in: found?.clusterName)
             let flags = ServeFlags(dataDirectory: directory, host: "127.0.0.1", port: 0)
             let founding = try flags.joined(
                 nodeID: ticket.nodeID, clusterName: ticket.clusterID, address: address,

@@ -27,10 +27,29 @@ enum NodeRoutes {
             "leader_id": .number(status.leaderID), "log_bytes": .number(status.logBytes),
             "membership": .string(status.membership), "node_id": .number(status.nodeID),
             "peers": .array(status.members.map(MembershipRoutes.document)), "role": .string(status.role),
+            "storage": storageDocument(status.storage),
             "term": .number(status.term), "uptime_ms": .number(status.uptimeMilliseconds),
             "vectors": status.vectors.map(document) ?? .null,
         ]
         return .json(200, body.encoded())
+    }
+
+    private static func storageDocument(_ report: StorageReport?) -> JSONValue {
+        guard let report else { return .null }
+        var parts = JSONObject()
+        for part in StorageReport.Part.allCases {
+            let (bytes, budget) = (report.bytes[part, default: 0], report.budgetBytes[part, default: 0])
+            let document: JSONValue = [
+                "budget_bytes": .number(budget), "budget_percent": .double(report.percent(budget)),
+                "bytes": .number(bytes), "percent": .double(report.percent(bytes)),
+            ]
+            parts[part.rawValue] = document
+        }
+        return [
+            "free_bytes": .number(report.freeBytes), "low": .bool(report.isLow), "parts": .object(parts),
+            "problems": .array(report.problems.map(JSONValue.string)), "room_bytes": .number(report.roomBytes),
+            "wanted_bytes": .number(report.wantedBytes),
+        ]
     }
 
     static func document(_ clock: NodeStatus.Clock) -> JSONValue {

@@ -1,4 +1,5 @@
 import Raft
+import Service
 import StateMachine
 
 /// The node's counters and gauges in Prometheus text format 0.0.4.
@@ -41,5 +42,25 @@ enum ClusterMetrics {
                 UInt64(vectors.unlinked))
         }
         return lines.joined(separator: "\n") + "\n"
+    }
+
+    static func text(_ storage: StorageReport, problems: [StorageProblems.Problem], nodeID: UInt64) -> String {
+        var text = ""
+        func gauge(_ name: String, _ help: String, _ samples: [(label: String, value: UInt64)]) {
+            text += "# HELP mneme_storage_\(name) \(help)\n# TYPE mneme_storage_\(name) gauge\n"
+            for (label, value) in samples { text += "mneme_storage_\(name){node=\"\(nodeID)\"\(label)} \(value)\n" }
+        }
+        func byPart(_ bytes: [StorageReport.Part: UInt64]) -> [(label: String, value: UInt64)] {
+            StorageReport.Part.allCases.map { (",part=\"\($0.rawValue)\"", bytes[$0, default: 0]) }
+        }
+        let byKind = StorageProblems.Kind.allCases.map { kind -> (label: String, value: UInt64) in
+            (",kind=\"\(kind.rawValue)\"", problems.contains { $0.kind == kind } ? 1 : 0)
+        }
+        gauge("budget_bytes", "What each part may take of the disk.", byPart(storage.budgetBytes))
+        gauge("bytes", "What each part takes of the disk.", byPart(storage.bytes))
+        gauge("low", "1 while this node takes no new writes for want of room.", [("", storage.isLow ? 1 : 0)])
+        gauge("problem", "1 while this work waits or fails; the status says why.", byKind)
+        gauge("room_bytes", "What the node held at its start, plus what was free.", [("", storage.roomBytes)])
+        return text
     }
 }

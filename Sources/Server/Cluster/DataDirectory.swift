@@ -10,6 +10,7 @@ struct DataDirectory {
     var storePath: String
     var logDisk: PosixDisk
     var identity: LogIdentity
+    var storage: NodeStorage
     /// What `members` says; nil before `settle` for a directory that has none.
     private var recorded: Founding?
 
@@ -23,7 +24,10 @@ struct DataDirectory {
         let identity = try LogIdentity.readOrFound(
             disk: disk, clusterID: configuration.clusterIDBytes, nodeID: NodeID(configuration.nodeID),
             random: { UInt64.random(in: .min ... .max) })
-        var directory = DataDirectory(storePath: "\(root)/store", logDisk: disk, identity: identity)
+        // On a full disk their room is what lets the store open.
+        try WriteAheadLog.removeSpares(disk: disk)
+        var directory = DataDirectory(
+            storePath: "\(root)/store", logDisk: disk, identity: identity, storage: NodeStorage(configuration))
         directory.recorded = try read(disk: disk, nodeID: configuration.nodeID)
         return directory
     }
@@ -40,7 +44,7 @@ struct DataDirectory {
         return try Founding.decode([UInt8](bytes), path: path, nodeID: nodeID)
     }
 
-    private static func read(disk: PosixDisk, nodeID: UInt64) throws -> Founding? {
+    static func read(disk: PosixDisk, nodeID: UInt64) throws -> Founding? {
         guard try disk.exists(Founding.fileName) else { return nil }
         let file = try disk.open(Founding.fileName, mode: .readOnly)
         defer { file.close() }

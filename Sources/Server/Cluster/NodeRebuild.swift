@@ -16,9 +16,13 @@ public enum NodeRebuild {
     /// - Parameter configuration: of a node that joins, with the id that the cluster gave it.
     /// - Throws: naming file and reason; before anything was changed when the directory is another cluster's.
     public static func run(_ configuration: ServeConfiguration) throws -> Outcome {
+        let root = configuration.dataDirectory
+        // They hold only zeros, and the new directory may need their room.
+        if NodeStorage.spareBytes(in: root) > 0 { try WriteAheadLog.removeSpares(disk: PosixDisk(path: "\(root)/log")) }
+        let logOptions = NodeStorage.foundingOptions(in: root, segmentBytesMax: configuration.segmentBytes)
         let outcome = try DirectoryRebuild.run(
             dataDirectory: configuration.dataDirectory, clusterID: configuration.clusterIDBytes,
-            nodeID: NodeID(configuration.nodeID), logOptions: configuration.logOptions,
+            nodeID: NodeID(configuration.nodeID), logOptions: logOptions,
             random: { UInt64.random(in: .min ... .max) })
         let disk = try PosixDisk(path: "\(configuration.dataDirectory)/log")
         try DataDirectory.write(configuration.founding, disk: disk)
