@@ -105,7 +105,8 @@ public struct DirectoryRestore {
         let refounding = ClusterRefounding(
             clusterID: ServeConfiguration.clusterIDBytes(of: clusterName),
             member: RaftCoreMember(id: NodeID(Self.nodeID), address: address.map { "\($0)" } ?? ""),
-            logOptions: LogOptions(segmentBytes: segmentBytes), commandBytesMax: NodeOptions().commandBytesMax,
+            logOptions: NodeStorage.foundingOptions(in: work, segmentBytesMax: segmentBytes),
+            commandBytesMax: NodeOptions().commandBytesMax,
             featureLevelMax: FeatureLevel.max)
         let incarnation = UInt64.random(in: 1 ... .max)
         let (position, counts) = try settle(refounding, incarnation, in: work)

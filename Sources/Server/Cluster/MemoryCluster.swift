@@ -283,6 +283,7 @@ final class MemoryCluster: MemoryService {
             digest: hexadecimal(applied.digest), logBytes: node.gauges.current.logBytes,
             uptimeMilliseconds: (facts.clock.monotonicNanoseconds() - facts.startedNanoseconds) / 1_000_000,
             membership: ownRole ?? (core.configuration.wasRemoved(own) ? "removed" : "unknown"), members: view.members)
+        status.storage = await facts.storage.report(node.gauges)
         if store.keepsVectors { status.vectors = store.vectorReport() }
         status.clock = NodeStatus.Clock(
             errorMilliseconds: facts.clock.errorNanoseconds / 1_000_000,
@@ -292,9 +293,11 @@ final class MemoryCluster: MemoryService {
     }
 
     func metricsText() async -> String {
-        ClusterMetrics.text(
+        let storage = await facts.storage.report(node.gauges)
+        return ClusterMetrics.text(
             core: node.status, applied: store.applied(), gauges: node.gauges.current,
             vectors: store.keepsVectors ? store.vectorReport() : nil, nodeID: facts.nodeID)
+            + ClusterMetrics.text(storage, problems: node.gauges.problems.current, nodeID: facts.nodeID)
     }
 }
 
@@ -308,4 +311,5 @@ struct NodeFacts: Sendable {
     var clock: ClusterClock
     /// Tells when the cluster has no place for this node any more.
     var ending: EndSignal
+    var storage: NodeStorage
 }

@@ -50,7 +50,7 @@ public final class NodeServer: Sendable {
         let tls = try configuration.security?.open(logger)
         var directory = try DataDirectory.open(configuration)
         let embedding = try openEmbedder(logger).map { EmbeddingService($0) }
-        var storeOptions = StoreOptions()
+        var storeOptions = directory.storage.budget.fit(StoreOptions())
         storeOptions.pinnedReadsMax = DescriptorLimit.pinnedReadsMax(connections: httpOptions.connectionsMax)
         storeOptions.vectorModel = embedding?.model
         let store = try MemoryStore.open(directory: directory.storePath, options: storeOptions)
@@ -63,8 +63,8 @@ public final class NodeServer: Sendable {
         for note in try directory.settle(configuration, replicated: replicated) { logger.warning("\(note)") }
         // Only now: a directory that has a log also says how it came to its cluster, wherever it is stopped.
         let started = try NodeRecovery.open(
-            disk: directory.logDisk, identity: directory.identity, logOptions: configuration.logOptions,
-            machine: machine)
+            disk: directory.logDisk, identity: directory.identity,
+            logOptions: directory.storage.budget.fit(configuration.logOptions), machine: machine)
         logger.info("recovered: \(started.summary)")
 
         let ending = EndSignal(logger: logger)

@@ -78,17 +78,18 @@ struct RunningParts {
     func makeNode(
         _ started: RecoveredNode, machine: MemoryMachine, ending: EndSignal, logger: Logger
     ) throws -> RaftNode {
-        var coreOptions = configuration.coreOptions
+        var coreOptions = directory.storage.budget.fit(configuration.coreOptions)
         coreOptions.incarnation = directory.identity.incarnation
         let seeds = configuration.founding.seeds
         let named = namedPeers
         return RaftNode(
             started: started, nodeID: NodeID(configuration.nodeID),
             configuration: configuration.founding.configuration,
-            coreOptions: coreOptions, options: configuration.nodeOptions, lanes: threads.lanes, clock: clock,
+            coreOptions: coreOptions, options: directory.storage.budget.fit(configuration.nodeOptions),
+            lanes: threads.lanes, clock: clock,
             transport: transport, machine: machine, seed: UInt64.random(in: .min ... .max),
             run: try RunCounter.next(disk: directory.logDisk, incarnation: directory.identity.incarnation),
-            gauges: NodeGauges(),
+            gauges: directory.storage.makeGauges(logger: logger),
             observers: RaftNode.Observers(
                 configurationChanged: { [transport] in
                     transport.updatePeers(following: Self.redirected($0, named), seeds: seeds)
@@ -123,7 +124,8 @@ struct RunningParts {
         let facts = NodeFacts(
             nodeID: configuration.nodeID, clusterName: configuration.clusterName,
             tickMilliseconds: configuration.tickMilliseconds, commandBytesMax: NodeOptions().commandBytesMax,
-            startedNanoseconds: clock.monotonicNanoseconds(), clock: clusterClock, ending: ending)
+            startedNanoseconds: clock.monotonicNanoseconds(), clock: clusterClock, ending: ending,
+            storage: directory.storage)
         return MemoryCluster(node: node, store: store, readers: readers, facts: facts)
     }
 
