@@ -39,10 +39,16 @@ public struct ClusterJoin: Sendable {
     /// Asks for a place for a node that starts anew where another was: it replaces that one, if that one still counts.
     /// - Parameter old: the id of before; nil when the directory does not tell any more, which is well only when the
     ///   cluster has taken the new node in already.
-    public func askForPlace(of old: UInt64?, at address: String) async throws(ToolError) -> Ticket {
+    /// - Parameter cluster: the name of the cluster that the node was in, if that is known.
+    public func askForPlace(
+        of old: UInt64?, at address: String, in cluster: String? = nil
+    ) async throws(ToolError) -> Ticket {
         let known: ClusterMembers
         do throws(ClientError) { known = try await client.members() } catch {
             throw ToolError("see the members", error)
+        }
+        if let cluster, !cluster.isEmpty, cluster != known.clusterID {
+            throw ToolError("the directory is of cluster '\(cluster)', but these nodes are of '\(known.clusterID)'")
         }
         if let waiting = known.members.first(where: { $0.address == address && $0.incarnation == nil }),
             waiting.role != "voter"

@@ -1,7 +1,7 @@
 import Foundation
 import Raft
 
-/// Whether a data directory can be put aside under another name, asked before the cluster takes in a node in its place.
+/// Whether a data directory can be put aside and founded anew, asked before the cluster takes in a node in its place.
 ///
 /// The check changes nothing.
 public enum SetAsideCheck {
@@ -21,31 +21,20 @@ public enum SetAsideCheck {
         let directory = String(cString: resolved)
         // Released at once: this only asks whether a node runs there.
         _ = try DirectoryHold(path: "\(directory)/log")
-        guard !isMountPoint(directory) else {
-            throw Problem(description: "\(path) is a mount point, which cannot be renamed. \(wayOut)")
-        }
-        let parent = RestorePlace.parent(of: directory)
-        guard access(parent, W_OK | X_OK) == 0 else {
+        for part in [directory, "\(directory)/log", "\(directory)/store"] where access(part, W_OK | X_OK) != 0 {
+            let code = errno
+            guard code != ENOENT else { continue }
             throw Problem(
-                description: "\(path) cannot be renamed: \(parent): \(String(cString: strerror(errno))). \(wayOut)")
+                description: "\(part) cannot be written: \(String(cString: strerror(code))). Nothing was changed")
+        }
+        let roomBytes = NodeStorage.freeBytes(near: "\(directory)/log") + NodeStorage.spareBytes(in: directory)
+        let neededBytes = UInt64(StorageBudget(roomBytes: roomBytes).segmentBytes) + (1 << 20)
+        guard roomBytes >= neededBytes else {
+            throw Problem(
+                description:
+                    "\(path) has no room for a new log: \(neededBytes) bytes are needed, \(roomBytes) are free. "
+                    + "Nothing was changed")
         }
         return directory
-    }
-
-    private static let wayOut =
-        "Nothing was changed. Move what is in it elsewhere and keep it, then start the node on the empty directory with "
-        + "mneme serve --join http://HOST:PORT --replaces N, N being its id until now"
-
-    private static func isMountPoint(_ directory: String) -> Bool {
-        var escaped = directory
-        for (character, code) in [("\\", "\\134"), (" ", "\\040"), ("\t", "\\011"), ("\n", "\\012")] {
-            escaped = escaped.replacingOccurrences(of: character, with: code)
-        }
-        // Also knows directories that are mounted from the same device, as containers have them.
-        guard let table = FileManager.default.contents(atPath: "/proc/self/mountinfo") else { return false }
-        return String(decoding: table, as: UTF8.self).split(separator: "\n").contains { line in
-            let fields = line.split(separator: " ")
-            return fields.count > 4 && fields[4] == escaped
-        }
     }
 }
