@@ -1,4 +1,5 @@
 /// Whole clusters over the real SQLite store on simulated disks.
+import Raft
 import StoreSimulation
 import Testing
 
@@ -10,6 +11,16 @@ import Testing
         let outcome = try StoreRun(seed: seed).perform()
         #expect(outcome.findings == [], "seed \(seed)")
         #expect(outcome.lastIndex > 50 && outcome.counts[.acknowledged, default: 0] > 30, "\(outcome.counts)")
+    }
+
+    @Test func `on small and crowded disks work waits for room, no node ends, and all become equal`() throws {
+        var waited: Set<StorageProblems.Kind> = []
+        for seed in 1...6 as ClosedRange<UInt64> {
+            let outcome = try StoreRun(seed: seed, hasSmallDisks: true).perform()
+            #expect(outcome.findings == [], "seed \(seed)")
+            waited.formUnion(outcome.problems)
+        }
+        #expect(waited.contains(.apply) && !waited.isDisjoint(with: [.snapshotIn, .snapshotOut]), "\(waited)")
     }
 
     @Test func `seed 44: a failed sync of the write-ahead file is not followed by another when the store is closed`()

@@ -18,6 +18,8 @@ struct StoreCommand: ParsableCommand {
     var nodes = 3
     @Option(help: "Simulated seconds under faults, each seed.")
     var seconds: UInt64 = 12
+    @Flag(help: "Disks with little room, which other programs fill now and then.")
+    var smallDisks = false
 
     func validate() throws {
         guard (1...9).contains(nodes) else { throw ValidationError("--nodes must be 1 to 9 (got \(nodes))") }
@@ -31,14 +33,17 @@ struct StoreCommand: ParsableCommand {
         var virtualNanoseconds: UInt64 = 0
         var failed = 0
         for seed in seeds.first...seeds.last {
-            let run = StoreRun(seed: seed, nodeCount: nodes, faultNanoseconds: seconds * 1_000_000_000)
+            let run = StoreRun(
+                seed: seed, nodeCount: nodes, faultNanoseconds: seconds * 1_000_000_000, hasSmallDisks: smallDisks)
             let outcome = try run.perform()
             virtualNanoseconds += outcome.virtualNanoseconds
             for (what, count) in outcome.counts { counts[what, default: 0] += count }
             guard !outcome.findings.isEmpty else { continue }
             failed += 1
             for finding in outcome.findings.prefix(5) { print("seed \(seed): \(finding)") }
-            print("again: mneme-sim store --seeds \(seed)..\(seed) --nodes \(nodes) --seconds \(seconds)")
+            print(
+                "again: mneme-sim store --seeds \(seed)..\(seed) --nodes \(nodes) --seconds \(seconds)"
+                    + (smallDisks ? " --small-disks" : ""))
         }
         let sums = StoreLedger.Count.allCases.map { "\($0.rawValue) \(counts[$0, default: 0])" }
         print(

@@ -81,6 +81,7 @@ public final class SimulatedNode: @unchecked Sendable {
         let options = cluster.options
         var core = options.core
         if isOlderBuild { core.featureLevelMax = 0 }
+        try WriteAheadLog.removeSpares(disk: disk)
         let machine = try home.open(featureLevelMax: core.featureLevelMax)
         let watched = WatchedMachine(machine)
         var dice = SplitMix64(seed: random.next())

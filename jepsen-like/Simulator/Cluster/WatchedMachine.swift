@@ -75,5 +75,7 @@ final class WatchedMachine: ReplicatedStateMachine, @unchecked Sendable {
         tell(.snapshotPieceStored)
     }
 
+    func room() -> StateRoom { machine.room() }
+    func discardAllIncoming() { machine.discardAllIncoming() }
     func discardIncoming(identifier: UInt64) { machine.discardIncoming(identifier: identifier) }
 }

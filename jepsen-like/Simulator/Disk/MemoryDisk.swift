@@ -149,6 +149,8 @@ public final class MemoryDisk: Disk {
     /// Faults that still wait.
     public var faultCount: Int { state.withLock { $0.faults.count } }
     public func clearFaults() { state.withLock { $0.faults = [] } }
+    /// Another program takes all that is free but so many bytes.
+    public func crowd(leavingBytes: Int) { state.withLock { $0.capacityBytes = Self.usedBytes($0) + leavingBytes } }
     public func setCapacity(bytes: Int?) { state.withLock { $0.capacityBytes = bytes } }
 
     /// Operations so far that changed something: the clock by which tests place a fault at every single step.

@@ -59,9 +59,15 @@ public final class SimulatedFileSystem: StoreFiles, @unchecked Sendable {
             try requireAlive(operation, path)
             return try body()
         } catch {
-            throw StoreError(doing: doing, message: error.message)
+            throw StoreError(
+                doing: doing, message: error.message,
+                isWantOfRoom: operation == .write && error.errorNumber == DiskFault.noSpace)
         }
     }
+
+    // A disk without power does not tell.
+    public func freeBytes(_ path: String) -> UInt64? { try? disk.freeBytes() }
+    public func pageSumsProblem(_ path: String) -> String? { nil }
 
     // MARK: directories
 

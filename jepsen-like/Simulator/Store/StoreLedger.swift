@@ -120,5 +120,7 @@ final class LedgerMachine: ReplicatedStateMachine, @unchecked Sendable {
     func writeIncoming(identifier: UInt64, atBytes offset: UInt64, bytes: [UInt8]) throws(StateMachineError) {
         try machine.writeIncoming(identifier: identifier, atBytes: offset, bytes: bytes)
     }
+    func room() -> StateRoom { machine.room() }
+    func discardAllIncoming() { machine.discardAllIncoming() }
     func discardIncoming(identifier: UInt64) { machine.discardIncoming(identifier: identifier) }
 }

@@ -18,6 +18,8 @@ public final class StoreRun: @unchecked Sendable {
         public var lastIndex: UInt64
         /// Of the rows of every node.
         public var content: [UInt8]
+        /// What was seen to wait for room on a crowded disk.
+        public var problems: Set<StorageProblems.Kind>
     }
 
     public let cluster: SimulatedCluster
@@ -29,9 +31,17 @@ public final class StoreRun: @unchecked Sendable {
     private var acknowledged: [(index: LogIndex, command: [UInt8], outcome: [UInt8])] = []
     private var homes: [NodeID: LedgerHome] = [:]
     private var isCalm = false
+    private let hasSmallDisks: Bool
+    private var problemsSeen: Set<StorageProblems.Kind> = []
+
+    /// A small disk holds the database of a run of the usual length two to three times, beside its budget.
+    private static let smallDiskBytes = 3 << 20
 
     /// - Parameter faultNanoseconds: virtual time under faults.
-    public init(seed: UInt64, nodeCount: Int = 3, faultNanoseconds: UInt64 = 12_000_000_000) {
+    /// - Parameter hasSmallDisks: the disks have little room, and other programs take the rest now and then.
+    public init(
+        seed: UInt64, nodeCount: Int = 3, faultNanoseconds: UInt64 = 12_000_000_000, hasSmallDisks: Bool = false
+    ) {
         var options = SimulatedCluster.Options()
         options.nodeCount = nodeCount
         options.node.snapshotChunkBytes = 16 << 10
@@ -41,6 +51,16 @@ public final class StoreRun: @unchecked Sendable {
         options.node.snapshotRetryNanosecondsMax = 1_000_000_000
         options.network.lossPerThousand = 10
         options.core.featureLevelMax = FeatureLevel.max
+        var storeOptions = MemoryStoreHome.options
+        if hasSmallDisks {
+            let budget = StorageBudget(
+                roomBytes: UInt64(Self.smallDiskBytes), entryBytesMax: options.log.recordBytesMax)
+            options.log = budget.fit(options.log)
+            options.node = budget.fit(options.node)
+            options.core = budget.fit(options.core)
+            storeOptions = budget.fit(storeOptions)
+        }
+        self.hasSmallDisks = hasSmallDisks
         self.seed = seed
         faultsEndNanoseconds = faultNanoseconds
         let streams = RandomStreams(seed: seed)
@@ -49,7 +69,8 @@ public final class StoreRun: @unchecked Sendable {
         var made: [NodeID: LedgerHome] = [:]
         let ledger = ledger
         cluster = SimulatedCluster(seed: seed, options: options) { node, disk in
-            let store = MemoryStoreHome(disk: disk, seed: seed ^ node.rawValue)
+            if hasSmallDisks { disk.setCapacity(bytes: Self.smallDiskBytes) }
+            let store = MemoryStoreHome(disk: disk, seed: seed ^ node.rawValue, options: storeOptions)
             let home = LedgerHome(node: node, store: store, ledger: ledger)
             made[node] = home
             return home
@@ -62,6 +83,7 @@ public final class StoreRun: @unchecked Sendable {
         write()
         strike()
         mend()
+        if hasSmallDisks { crowd() }
         cluster.run(forNanoseconds: faultsEndNanoseconds) {
             endPowerCuts()
             return !ledger.findings.isEmpty
@@ -114,6 +136,25 @@ public final class StoreRun: @unchecked Sendable {
         }
     }
 
+    /// Another program takes all that is free on one disk, or leaves too little for a snapshot, and goes away again.
+    private func crowd() {
+        cluster.time.schedule(afterNanoseconds: dice.between(100_000_000, 1_000_000_000)) { [self] in
+            guard !isCalm else { return }
+            let node = dice.pick(cluster.ids)
+            let disk = cluster.node(node).disk
+            let leftBytes: Int = dice.next(below: 2) == 0 ? 0 : dice.next(below: 500_000)
+            disk.crowd(leavingBytes: leftBytes)
+            cluster.time.schedule(afterNanoseconds: dice.between(200_000_000, 2_000_000_000)) { [self] in
+                problemsSeen.formUnion(cluster.raft(node)?.gauges.problems.current.map(\.kind) ?? [])
+                disk.setCapacity(bytes: diskBytes)
+                crowd()
+            }
+        }
+    }
+
+    /// In a long run the disks grow with the data.
+    private var diskBytes: Int { max(Self.smallDiskBytes, ledger.entries.count << 12) }
+
     private func fault(_ node: NodeID, _ fault: DiskFault) {
         guard cluster.isRunning(node) else { return }
         ledger.count(.faults)
@@ -143,7 +184,9 @@ public final class StoreRun: @unchecked Sendable {
         do {
             try cluster.start(id)
         } catch {
-            if !Self.isExplained("\(error)") { ledger.find("\(id) does not start: \(error)") }
+            // A start needs a few bytes. A node that runs must never end for want of them.
+            let isFull = hasSmallDisks && !isCalm && ["no space", "disk is full"].contains { "\(error)".contains($0) }
+            if !isFull, !Self.isExplained("\(error)") { ledger.find("\(id) does not start: \(error)") }
         }
     }
 
@@ -161,6 +204,7 @@ public final class StoreRun: @unchecked Sendable {
         for id in cluster.ids {
             if cluster.node(id).disk.isPowerLost { cluster.crash(id, .powerLoss) }
             cluster.node(id).disk.clearFaults()
+            if hasSmallDisks { cluster.node(id).disk.setCapacity(bytes: diskBytes) }
             start(id)
         }
         let isEqual = cluster.run(forNanoseconds: 120_000_000_000) {
@@ -171,6 +215,15 @@ public final class StoreRun: @unchecked Sendable {
             }
         }
         if !isEqual { ledger.find("the nodes do not become equal after the faults") }
+        guard hasSmallDisks else { return }
+        let isWell = cluster.run(forNanoseconds: 10_000_000_000) {
+            cluster.ids.allSatisfy { id in
+                guard let gauges = cluster.raft(id)?.gauges else { return false }
+                return gauges.current.storage?.isLow == false && gauges.problems.current.isEmpty
+                    && cluster.glance(id)?.applied.rawValue == UInt64(ledger.entries.count)
+            }
+        }
+        if !isWell { ledger.find("a node goes on lacking room although its disk has it") }
     }
 
     private func judge() throws -> Outcome {
@@ -213,6 +266,7 @@ public final class StoreRun: @unchecked Sendable {
         }
         return Outcome(
             findings: ledger.findings, counts: ledger.counts, eventHash: cluster.time.eventHash,
-            virtualNanoseconds: cluster.time.nowNanoseconds, lastIndex: UInt64(ledger.entries.count), content: content)
+            virtualNanoseconds: cluster.time.nowNanoseconds, lastIndex: UInt64(ledger.entries.count), content: content,
+            problems: problemsSeen)
     }
 }
