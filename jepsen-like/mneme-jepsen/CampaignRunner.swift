@@ -53,8 +53,9 @@ struct CampaignRunner {
     }
 
     private func run(_ cell: Campaign.Cell, _ seed: UInt64) async throws -> Campaign.Row {
+        let mix = common.smallDisks == nil ? cell.mix : cell.mix.onSmallDisks
         var options = try common.runOptions(
-            workload: cell.workload, faults: cell.mix.faults, seed: seed,
+            workload: cell.workload, faults: mix.faults, seed: seed,
             name: "\(cell.workload)-\(cell.mix.name)-\(seed)")
         options.seconds = seconds
         var row = Campaign.Row(

@@ -23,6 +23,8 @@ struct CommonOptions: ParsableArguments {
     var model: String?
     @Option(help: "An earlier build that half of the nodes begin with.")
     var otherMneme: String?
+    @Option(help: ArgumentHelp("Begin with so much data, on disks that hold 2.5 times the data.", valueName: "MiB"))
+    var smallDisks: Int?
     @Flag(help: "Cut the kernel's own network between namespaces instead of a proxy; needs root.")
     var namespaces = false
     @Flag(help: "Keep data and logs of the nodes also when nothing was found.")
@@ -49,6 +51,7 @@ struct CommonOptions: ParsableArguments {
         options.modelDirectory = model
         options.otherExecutable = otherMneme
         options.usesNamespaces = namespaces
+        options.smallDisksDataMebibytes = smallDisks
         options.keepsData = keep
         options.isTestBuild = testBuild
         return options

@@ -16,7 +16,7 @@ public struct InstallNemesis: Nemesis {
     public let holdMilliseconds = 100...800
     /// A leader keeps its log for a minute after it sent anybody a snapshot, as after a partition just before.
     private static let outrunLimit = Duration.seconds(75)
-    private static let installLimit = Duration.seconds(10)
+    private static let installLimit = Duration.seconds(30)
     /// nil: another one each time.
     private let fate: Fate?
 

@@ -64,6 +64,7 @@ public enum Nemeses {
     private static let broad: [any Nemesis] = [
         KillNemesis(), StopNemesis(), PauseNemesis(), PartitionNemesis(), PoorLinkNemesis(), LateCutNemesis(),
         TransferNemesis(), ReplaceNemesis(), ClockNemesis(), DiskFullNemesis(), SyncErrorNemesis(), DiskStallNemesis(),
+        CrowdedDiskNemesis(),
         PowerLossNemesis(), BlackoutNemesis(), CorruptionNemesis(), RestoredNemesis(), StoreLinksNemesis(),
         StoreKillNemesis(), StoreTroubleNemesis(),
     ]
@@ -80,7 +81,7 @@ public enum Nemeses {
     static func wantsShims(_ name: String) -> Bool { shimmed.contains(name) || name.hasPrefix("last-copies") }
     private static let shimmed: Set<String> = [
         "clock", "clock-ahead", "disk-full", "sync-error", "disk-stall", "power", "blackout", "cut-election",
-        "install-cut",
+        "install-cut", "crowded-disk",
     ]
 
     /// Those that cannot be done between network namespaces.

@@ -7,12 +7,19 @@ public struct FaultMix: Sendable {
     public var name: String
     public var faults: [String]
 
+    /// The mix for disks that are small anyway. Followers come back to snapshots in each, and `disk-full`, under which
+    /// a node may end, gives way to `crowded-disk`, under which none may.
+    public var onSmallDisks: FaultMix {
+        FaultMix(name: name, faults: faults.map { $0 == "disk-full" ? CrowdedDiskNemesis.kind : $0 } + ["install"])
+    }
+
     public static let all = [
         FaultMix(name: "calm", faults: []),
         FaultMix(name: "processes", faults: ["kill", "pause", "stop"]),
         FaultMix(name: "network", faults: ["partition", "slow", "transfer"]),
         FaultMix(name: "late", faults: ["late-cut", "stale-leader", "lame-handover"]),
         FaultMix(name: "disks", faults: ["power", "sync-error", "disk-full", "disk-stall"]),
+        FaultMix(name: "crowded", faults: ["crowded-disk", "kill", "transfer"]),
         FaultMix(name: "copies", faults: ["last-copies", "cut-election", "restored"]),
         FaultMix(name: "members", faults: ["members", "install-cut", "partition", "kill"]),
         FaultMix(name: "decay", faults: ["corruption", "clock", "kill"]),

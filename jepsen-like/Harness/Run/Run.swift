@@ -102,7 +102,7 @@ public struct Run: Sendable {
         let wanted = try Workloads.named(options.workload).serveArguments
         mneme.serveArguments += options.serveArguments + wanted.filter { !options.serveArguments.contains($0) }
         mneme.serveArguments += mesh?.clusterArguments ?? []
-        if options.faults.contains(where: Nemeses.wantsShims) {
+        if options.faults.contains(where: Nemeses.wantsShims) || options.smallDisksDataMebibytes != nil {
             mneme.shims = try Shims(
                 libraries: options.libraries, directory: data + "/shims", isLoaded: options.sabotage != .missingShim)
         }
@@ -124,11 +124,8 @@ public struct Run: Sendable {
             database: database, recorder: recorder, guardian: guardian, seed: options.seed,
             directory: options.directory + "/data", sabotage: options.sabotage,
             isClientBroken: options.clientMutant, mesh: mesh)
-        say("starting \(options.nodes) nodes of \(database.name)")
-        for place in 0..<database.founderCount { try await database.start(place) }
-        try await database.settled(Array(0..<database.founderCount), within: .seconds(60))
-        if let mutant = options.mutant { try requireMutant(mutant, database) }
-        try await workload.prepare(bed)
+        let disks = try SmallDisks(options, bed)
+        try await begin(workload, bed, disks)
 
         let schedule = try await FaultSchedule(
             bed: bed, names: options.faults, quietMilliseconds: options.quietMilliseconds, goal: options.goal)
@@ -136,6 +133,8 @@ public struct Run: Sendable {
         let watch = StandingWatch(bed: bed)
         say("\(options.clients) clients: \(workload.summary)")
         async let watching: Void = watch.run()
+        let following = Task { await disks?.follow(bed) }
+        defer { following.cancel() }
         async let working: [Worker] = ClientCrew(bed: bed, workload: workload, options: options).work()
         await pause(.seconds(1))
         let striking = await attempt { () async throws(HarnessError) in
@@ -160,13 +159,23 @@ public struct Run: Sendable {
         }
         recorder.nemesis("final", [:])
         workers = await ClientCrew(bed: bed, workload: workload, options: options).finish(workers)
-        let convergence = await Convergence.judge(bed)
+        let last = await [Convergence.judge(bed), disks?.judge(bed)].compactMap(\.self)
         bed.end()
         await watching
         await bed.stopReceivers()
         let ends = await orderlyEnds(database.nodes + (mesh?.single.nodes ?? []))
         return try await judge(
-            workload, bed, schedule, [recovery, watch.judge(), ends] + (convergence.map { [$0] } ?? []))
+            workload, bed, schedule, [recovery, watch.judge(), ends] + last)
+    }
+
+    private func begin(_ workload: any Workload, _ bed: TestBed, _ disks: SmallDisks?) async throws(HarnessError) {
+        let database = bed.database
+        say("starting \(options.nodes) nodes of \(database.name)")
+        for place in 0..<database.founderCount { try await database.start(place) }
+        try await database.settled(Array(0..<database.founderCount), within: .seconds(60))
+        if let mutant = options.mutant { try requireMutant(mutant, database) }
+        try await disks?.writeStock()
+        try await workload.prepare(bed)
     }
 
     /// An ordinary build does not know the variable, and would be taken for a mutant that nobody can find.

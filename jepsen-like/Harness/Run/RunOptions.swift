@@ -29,6 +29,8 @@ public struct RunOptions: Sendable {
     /// Where the preload libraries are.
     public var libraries: String
     public var modelDirectory: String?
+    /// The nodes begin with so much data, on disks that hold 2.5 times their data; nil: on the disk as it is.
+    public var smallDisksDataMebibytes: Int?
     /// Network namespaces instead of the proxy.
     public var usesNamespaces = false
     /// etcd only: reads that may be stale, to see that they are found.
@@ -75,6 +77,7 @@ public struct RunOptions: Sendable {
         if let otherExecutable { words += ["--other-mneme", otherExecutable] }
         if database != .mneme { words += ["--database", database.rawValue] }
         if usesNamespaces { words.append("--namespaces") }
+        if let smallDisksDataMebibytes { words += ["--small-disks", "\(smallDisksDataMebibytes)"] }
         if let modelDirectory { words += ["--model", modelDirectory] }
         if readsAreSerializable { words.append("--serializable-reads") }
         if let mutant { words += ["--mutant", mutant] }
@@ -92,6 +95,9 @@ public struct RunOptions: Sendable {
         if !(1...86_400).contains(seconds) { return "--seconds must be 1 to 86400 (got \(seconds))" }
         if !(1...100_000).contains(rate) { return "--rate must be 1 to 100000 operations a second (got \(rate))" }
         if !(1...200).contains(clients) { return "--clients must be 1 to 200 (got \(clients))" }
+        if let data = smallDisksDataMebibytes, !(1...100_000).contains(data) {
+            return "--small-disks must be 1 to 100000 MiB of data (got \(data))"
+        }
         return nil
     }
 }

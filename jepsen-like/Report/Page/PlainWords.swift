@@ -36,6 +36,7 @@ struct FaultWords {
         "members": FaultWords(
             "a node was replaced", "A node was removed from the cluster, and an empty one took its place."),
         "clock": FaultWords("clocks were changed", "Nodes were told a wrong time, or one that runs too fast."),
+        "crowded-disk": FaultWords("a disk was crowded", "Another program took the free room of a disk for a while."),
         "disk-full": FaultWords("a disk was full", "A node could not write to its disk."),
         "disk-stall": FaultWords("a disk was slow", "Saving to disk took a node up to some seconds."),
         "sync-error": FaultWords("a disk failed to save", "Saving to disk ended with an error, and the data was lost."),

@@ -78,13 +78,24 @@ size_t faults_write(size_t total, uint64_t needed) {
     return allowed;
 }
 
+int faults_space_error(void) {
+    return __atomic_load_n(&control->faults.space_is_quota, __ATOMIC_RELAXED) ? EDQUOT : ENOSPC;
+}
+
+uint64_t faults_capacity(void) {
+    uint64_t size = __atomic_load_n(&control->capacity_bytes[DISK_SHIM_SIZE], __ATOMIC_RELAXED);
+    uint64_t left = __atomic_load_n(&control->capacity_bytes[DISK_SHIM_LEFT], __ATOMIC_RELAXED);
+    return size == 0 || (left > 0 && left < size) ? left : size;
+}
+
 int faults_allocate(uint64_t bytes) {
+    if (capacity_take(bytes) != 0) return ENOSPC;
     if (!begin()) return 0;
     int is_full = faults.space_is_limited && bytes > shim_counters->space_left_bytes;
     if (is_full) shim_count(&shim_counters->space_errors_injected, 1);
     else if (faults.space_is_limited) shim_counters->space_left_bytes -= bytes;
     end();
-    return is_full ? ENOSPC : 0;
+    return is_full ? faults_space_error() : 0;
 }
 
 static uint64_t milliseconds_now(void) {

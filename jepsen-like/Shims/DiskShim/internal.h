@@ -26,6 +26,7 @@ int shim_is_on(void);
 /// Whether an open descriptor leads into the watched directory; `is_exempt` is set for SQLite's shared memory.
 int shim_watches(int descriptor, int *is_exempt);
 dev_t shim_device(void);
+const char *shim_data(void);
 /// Takes the state directory for this process and reads what a predecessor left. Before the first change.
 void shim_start(void);
 /// Descriptors of the state directory's parts.
@@ -158,6 +159,15 @@ int faults_allocate(uint64_t bytes);
 void faults_stall(void);
 /// @return 0 or EIO.
 int faults_sync(void);
+/// ENOSPC, or EDQUOT under a quota.
+int faults_space_error(void);
+/// What all watched files may take together; 0: any amount.
+uint64_t faults_capacity(void);
+
+// MARK: capacity.c: a disk of a given size
+
+/// Before a file grows by so much. @return 0 or ENOSPC.
+int capacity_take(uint64_t bytes);
 
 // MARK: the calls themselves, past the wrappers
 

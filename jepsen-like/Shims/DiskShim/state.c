@@ -54,6 +54,7 @@ int shim_is_on(void) {
 }
 
 dev_t shim_device(void) { return settings.device; }
+const char *shim_data(void) { return settings.data; }
 
 int shim_watches(int descriptor, int *is_exempt) {
     char link[64], path[PATH_MAX];

@@ -48,7 +48,8 @@ static ssize_t watched_write(int descriptor, const struct iovec *parts, int coun
     int error = 0;
     if (is_valid) {
         allowed = faults_write(total, space_needed(&status, (uint64_t)start, (uint64_t)start + total));
-        if (allowed == 0) error = ENOSPC;
+        off_t growth = start + (off_t)allowed - status.st_size;
+        if (allowed == 0 || (growth > 0 && capacity_take((uint64_t)growth) != 0)) error = faults_space_error();
         else error = images_save(file, descriptor, &status, (uint64_t)start, (uint64_t)start + allowed);
     }
     ssize_t written = -1;

@@ -24,6 +24,14 @@ int disk_shim_faults_write(const char *state_directory, const struct disk_shim_f
     return 0;
 }
 
+int disk_shim_capacity_write(const char *state_directory, enum disk_shim_limit limit, uint64_t bytes) {
+    struct disk_shim_control *control = page_of(state_directory, "control");
+    if (!control) return errno;
+    __atomic_store_n(&control->capacity_bytes[limit], bytes, __ATOMIC_RELAXED);
+    shared_page_unmap(control);
+    return 0;
+}
+
 int disk_shim_counters_read(const char *state_directory, struct disk_shim_counters *counters) {
     struct disk_shim_counters *page = page_of(state_directory, "counters");
     if (!page) return errno;

@@ -43,6 +43,8 @@ struct disk_shim_faults {
     uint64_t sync_stall_milliseconds;
     /// Of the dice for all of these.
     uint64_t seed;
+    /// 1: what `space_is_limited` refuses fails with EDQUOT, as under a quota.
+    uint64_t space_is_quota;
 };
 
 /// The file `control`.
@@ -50,7 +52,13 @@ struct disk_shim_control {
     /// Odd while the words after it are being written.
     uint64_t version;
     struct disk_shim_faults faults;
+    /// What the files of the watched directory may take together, by `enum disk_shim_limit`; 0: no limit. The smaller
+    /// one counts. Unlike `space_bytes`, statvfs tells it, and removing files gives room back. Faults leave it alone.
+    uint64_t capacity_bytes[2];
 };
+
+/// The size of the disk, and what other programs leave of it.
+enum disk_shim_limit { DISK_SHIM_SIZE, DISK_SHIM_LEFT };
 
 /// The file `counters`. Counts never fall, also not by a power loss or a restart.
 struct disk_shim_counters {
@@ -86,6 +94,9 @@ struct disk_shim_counters {
 /// Replaces the faults at once, also while the process runs, and before it was ever started.
 /// @return 0 or an errno.
 int disk_shim_faults_write(const char *state_directory, const struct disk_shim_faults *faults);
+
+/// @return 0 or an errno.
+int disk_shim_capacity_write(const char *state_directory, enum disk_shim_limit limit, uint64_t bytes);
 
 /// @return 0 or an errno.
 int disk_shim_counters_read(const char *state_directory, struct disk_shim_counters *counters);

@@ -1,0 +1,32 @@
+/// The judge of runs on small disks finds what it is there for.
+import Judges
+import Testing
+
+@testable import Harness
+
+@Suite struct SmallDisksTests {
+    private static let logs = ["info installed a snapshot at 7"]
+
+    private func result(refusedAt second: Int64) -> Judgement.Result {
+        let events = [
+            Event(process: Event.nemesis, nanoseconds: 10_000_000_000, kind: .info, function: "crowded-disk"),
+            Event(process: Event.nemesis, nanoseconds: 20_000_000_000, kind: .info, function: "end-crowded-disk"),
+            Event(
+                process: 1, nanoseconds: second * 1_000_000_000, kind: .fail, function: "write",
+                error: "503 too many disks are nearly full"),
+        ]
+        return SmallDisks.judge(events.sorted { $0.nanoseconds < $1.nanoseconds }, logs: Self.logs).result
+    }
+
+    @Test func `a write may be refused for room only while a disk is crowded`() {
+        #expect(result(refusedAt: 15) == .valid)
+        #expect(result(refusedAt: 5) == .invalid)
+        #expect(result(refusedAt: 25) == .invalid)
+    }
+
+    @Test func `an end for want of room is a finding, and a run without a snapshot proves nothing`() {
+        #expect(
+            SmallDisks.judge([], logs: Self.logs + ["stopping at once: database or disk is full"]).result == .invalid)
+        #expect(SmallDisks.judge([], logs: []).result == .unknown)
+    }
+}
