@@ -67,39 +67,34 @@ struct SmallDisk {
     }
 }
 
-/// Real nodes on a real disk that fills up: they refuse what they could not keep, or stop before they acknowledge it, say
+/// Real nodes on a real disk that fills up: they refuse what they could not keep, say
 /// what is missing where, and lose nothing once there is room again.
 @Suite(.serialized, .enabled(if: SmallDisk.isPossible, SmallDisk.reason)) struct FullDiskTests {
-    /// Small segments; checkpoints so often that SQLite's write-ahead file stays small, and a log that is never cut. The
-    /// low mark is four segments, 64 MiB; entries are taken again from 96 MiB on.
-    private static let logGrows = [
-        "--segment-bytes", "16777216", "--checkpoint-bytes", "2000000", "--keep-entries", "1000000",
-    ]
-
-    @Test func `a log that runs out of room refuses writes, serves on, and takes them when there is room`()
+    @Test func `a node that runs out of room refuses writes, serves on, and takes them when there is room`()
         async throws
     {
-        try await SmallDisk.with(mebibytes: 180) { disk, outputs in
+        try await SmallDisk.with(mebibytes: 40) { disk, outputs in
             let data = disk.path + "/data"
-            let node = try await SingleNode.start(data: data, output: outputs + "/full.log", Self.logGrows)
+            let node = try await SingleNode.start(data: data, output: outputs + "/full.log")
             var acknowledged: [AcknowledgedMemory] = []
             var register: [UInt8] = []
             // Each entry is compressed by itself: the same noise again, told apart by its first bytes, saves nothing.
             let noise = Array(SingleNode.noise(60_000).utf8)
             var refusal: HTTPResponse?
-            // Registers are overwritten: the log grows, the database does not. 4 000 of 60 KB are more than the disk.
+            // 4 000 registers of 60 KB are more than the disk.
             for number in 0..<4_000 where refusal == nil {
-                if number % 50 == 0, number < 500 { acknowledged.append(try await node.store("memory \(number)")) }
+                if number % 50 == 0, number < 100 { acknowledged.append(try await node.store("memory \(number)")) }
+                _ = try await node.client.putLarge(number)
                 let attempt = Array("\(number) ".utf8) + noise
                 let response = try await put(attempt, node)
                 if response.status == 200 { register = attempt } else { refusal = response }
             }
-            let refused = try #require(refusal, "4 000 writes of 60 KB fitted on 180 MiB")
+            let refused = try #require(refusal, "4 000 writes of 60 KB fitted on 40 MiB")
             let text = String(decoding: Array(refused.body.readableBytesView), as: UTF8.self)
             #expect([429, 503].contains(refused.status) && text.contains("nearly full"), "\(refused.status) \(text)")
             #expect(node.child.exit == nil)
             // Somebody else takes the rest: the node stays and serves what it has.
-            try fill(disk, leaving: 0)
+            try disk.crowd()
             try await Task.sleep(for: .seconds(2))
             #expect(node.child.exit == nil)
             #expect(try await readRegister(node) == register)
@@ -108,7 +103,7 @@ struct SmallDisk {
             var answer = try await put(noise, node)
             while answer.status == 200, ContinuousClock.now < deadline {
                 register = noise
-                try fill(disk, leaving: 0)
+                try disk.crowd()
                 answer = try await put(noise, node)
             }
             let said = String(decoding: Array(answer.body.readableBytesView), as: UTF8.self)
@@ -119,7 +114,7 @@ struct SmallDisk {
             await node.verify(acknowledged)
             #expect(try await readRegister(node) == register, "the last acknowledged value")
             await node.stop()
-            let again = try await SingleNode.start(data: data, output: outputs + "/again.log", Self.logGrows)
+            let again = try await SingleNode.start(data: data, output: outputs + "/again.log")
             await again.verify(acknowledged)
             #expect(try await readRegister(again) == register)
             await again.stop()
@@ -127,10 +122,10 @@ struct SmallDisk {
     }
 
     @Test func `a disk that is too small from the start serves, and says how much room it wants`() async throws {
-        try await SmallDisk.with(mebibytes: 100) { disk, outputs in
+        try await SmallDisk.with(mebibytes: 18) { disk, outputs in
             let node = try await SingleNode.start(
                 data: disk.path + "/data", output: outputs + "/small.log", ["--segment-bytes", "16777216"])
-            // The segment files that stand ready take up to 48 MiB, and then less than the low mark of 64 is free. What is
+            // The segment files that stand ready take up to 12 MiB, and then less than the low mark of 8 is free. What is
             // wanted counts those that are still missing.
             let deadline = ContinuousClock.now + .seconds(30)
             var answer = try await put([1], node)
@@ -139,7 +134,7 @@ struct SmallDisk {
                 answer = try await put([1], node)
             }
             let said = String(decoding: Array(answer.body.readableBytesView), as: UTF8.self)
-            let room = /[0-9]+ MiB free, (96|112|128) MiB wanted/
+            let room = /[0-9]+ MiB free, (13|17|21) MiB wanted/
             #expect(answer.status == 503 && said.contains(room), "\(answer.status) \(said)")
             await node.stop()
             let log = try String(contentsOfFile: node.output, encoding: .utf8)
@@ -148,42 +143,24 @@ struct SmallDisk {
         }
     }
 
-    @Test func `a database without room stops the node, and nothing acknowledged is lost`() async throws {
+    @Test func `a database on a volume of its own is watched too, and outlasts its filling up`() async throws {
         let words = ["--segment-bytes", "16777216"]
         try await SmallDisk.with(mebibytes: 24) { disk, outputs in
-            // Only the database is on the small disk: the log, whose room is watched, has enough.
+            // Only the database is on the small disk.
             let data = outputs + "/data"
             let files = FileManager.default
             try files.createDirectory(atPath: data, withIntermediateDirectories: false)
             try files.createDirectory(atPath: disk.path + "/store", withIntermediateDirectories: false)
             try files.createSymbolicLink(atPath: data + "/store", withDestinationPath: disk.path + "/store")
-            var node = try await SingleNode.start(data: data, output: outputs + "/first.log", words)
-            var acknowledged = [try await node.store("first")]
-            await node.stop()
-            node = try await SingleNode.start(data: data, output: outputs + "/full.log", words)
-            try fill(disk, leaving: 3 << 20)
-            var number = 0
-            while node.child.exit == nil, number < 500 {
-                do {
-                    acknowledged.append(try await node.store("memory \(number)", contentBytes: 60_000))
-                } catch is ClientError {
-                    break
-                }
-                number += 1
-            }
-            let ending = try await node.ended()
-            #expect(ending.exit == .code(70), "\(ending.text)")
-            #expect(ending.text.contains("stopping at once: the state machine cannot go on after index"))
-            #expect(ending.text.contains("full"), "\(ending.text)")
-            #expect(ending.text.contains("state.db"), "\(ending.text)")
-            #expect(ending.text.contains("bytes are free"), "\(ending.text)")
-
+            let node = try await SingleNode.start(data: data, output: outputs + "/first.log", words)
+            var count = 0
+            while try await node.client.putLarge(count).status == 200 { count += 1 }
+            #expect(try await node.client.putLarge(count).bodyText.contains("nearly full") && count > 100)
+            try disk.crowd()
+            try await node.client.expectLarge(0..<count)
             try disk.resize(mebibytes: 200)
-            let again = try await SingleNode.start(data: data, output: outputs + "/again.log", words)
-            await again.verify(acknowledged, maybe: ["memory \(number)"])
-            acknowledged.append(try await again.store("with room again"))
-            await again.verify(acknowledged, maybe: ["memory \(number)"])
-            await again.stop()
+            await node.verify([try await storeOnceThereIsRoom("with room again", node)])
+            await node.stop()
         }
     }
 
@@ -197,7 +174,7 @@ struct SmallDisk {
                 let refused = try await SingleNode.refused(data: data, output: outputs + "/refused-\(round).log", words)
                 #expect(refused.exit == .code(1))
                 #expect(refused.text.contains("no room for log file \(data)/log/"), "\(refused.text)")
-                #expect(refused.text.contains("16777216 bytes are needed"))
+                #expect(refused.text.contains("4210688 bytes are needed"))
             }
             try disk.resize(mebibytes: 200)
             let node = try await SingleNode.start(data: data, output: outputs + "/again.log", words)
@@ -228,11 +205,5 @@ struct SmallDisk {
                 try await Task.sleep(for: .milliseconds(100))
             }
         }
-    }
-
-    private func fill(_ disk: SmallDisk, leaving rest: Int) throws {
-        let attributes = try FileManager.default.attributesOfFileSystem(forPath: disk.path)
-        let free = try #require(attributes[.systemFreeSize] as? NSNumber).intValue
-        try Data(count: free - rest).write(to: URL(fileURLWithPath: disk.path + "/ballast-\(UUID().uuidString)"))
     }
 }

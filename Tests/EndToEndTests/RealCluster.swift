@@ -18,7 +18,8 @@ struct RealCluster {
     }()
 
     static func run(
-        nodes: Int, joiners: Int = 0, serveArguments: [String] = [], _ body: (RealCluster) async throws -> Void
+        nodes: Int, joiners: Int = 0, serveArguments: [String] = [], prepare: (ClusterLayout) throws -> Void = { _ in },
+        _ body: (RealCluster) async throws -> Void
     ) async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-end-to-end")
         var layout = try ClusterLayout(
@@ -28,6 +29,7 @@ struct RealCluster {
             cluster: LocalCluster(layout: layout, executable: executable),
             client: MemoryClient(endpoints: layout.endpoints), directory: directory)
         do {
+            try prepare(layout)
             try real.cluster.startAll()
             try await real.untilServing(Array(layout.founders.indices))
             try await body(real)

@@ -1,0 +1,131 @@
+import Client
+import ClusterTools
+import Foundation
+import Testing
+
+/// Real nodes on small file systems keep to their budget. What does not fit waits, says so, and is done later.
+@Suite(.serialized, .enabled(if: SmallDisk.isPossible, SmallDisk.reason)) struct SmallDiskTests {
+    @Test func `a snapshot waits for room on either side, says so, and is sent later while writes go on`() async throws
+    {
+        try await SmallDisk.withCluster(mebibytes: 150) { real, disks in
+            let leader = try await real.leader()
+            let away = (leader + 1) % 3
+            let (client, members) = (real.client, real.cluster.layout.members)
+            try await client.writeLarge(0..<1, to: away)
+            try await real.cluster.kill(away)
+            try await client.writeLarge(1..<400, to: leader)
+            // The data has 24 MiB, and the log with its spares 12 to 16.
+            for place in 0..<3 { try disks[place].resize(mebibytes: place == away ? 40 : 60) }
+            _ = try real.cluster.start(away)
+            func untilShown(_ words: String, _ kind: String, on place: Int) async throws {
+                try await Storage.until(words) { try Storage.text(members[place].logPath).contains(words) }
+                let metrics = try await client.fetched("/metrics", from: place).bodyText
+                #expect(metrics.contains("mneme_storage_problem{node=\"\(place + 1)\",kind=\"\(kind)\"} 1"))
+                let status = try await Storage.command(
+                    ["cluster", "status", "--endpoints", "http://\(members[place].endpoint)"],
+                    in: members[place].directory)
+                #expect(status.text.contains("WARNING: node \(place + 1): \(words)"), "\(status.text)")
+                try await client.writeLarge(0..<10, to: leader)
+            }
+            try await real.untilServing([away])
+            try await untilShown("the snapshot for node \(away + 1) waits", "snapshot_out", on: try await real.leader())
+            for place in 0..<3 where place != away { try disks[place].resize(mebibytes: 90) }
+            try await untilShown("a snapshot was not taken", "snapshot_in", on: away)
+            try disks[away].resize(mebibytes: 90)
+            try await Storage.until("it is installed") { try await client.status(of: away).appliedIndex > 420 }
+            try await client.expectLarge(390..<400, from: away)
+            for place in 0..<3 { #expect(try await client.storage(of: place)["problems"]?.arrayValue == []) }
+            #expect(real.cluster.deaths() == [])
+        }
+    }
+
+    @Test func `few large values rewritten for ever are never refused, and every part keeps its budget`() async throws {
+        try await SmallDisk.with(mebibytes: 80) { disk, outputs in
+            let node = try await SingleNode.start(
+                data: disk.path, output: outputs + "/node.log", ["--segment-bytes", "9437184"])
+            for round in 0..<15 {
+                try await node.client.writeLarge(100 * round..<100 * round + 100, keyCount: 30)
+                let parts = try await node.client.storage()["parts"]
+                for name in ["log", "spares", "write_ahead"] {
+                    let (bytes, budget) = (
+                        parts?[name]?["bytes"]?.integerValue, parts?[name]?["budget_bytes"]?.integerValue
+                    )
+                    #expect(bytes ?? .max <= budget ?? 0, "\(name)")
+                }
+            }
+            await node.stop()
+            #expect(try Storage.text(node.output).contains("storage budget for 80 MiB of room: database 0 of"))
+        }
+    }
+
+    @Test func `on a disk that is suddenly full a node serves on, starts again, is elected, and writes later`()
+        async throws
+    {
+        try await SmallDisk.with(mebibytes: 100) { disk, outputs in
+            let words = ["--segment-bytes", "9437184"]
+            var node = try await SingleNode.start(data: disk.path, output: outputs + "/first.log", words)
+            try await node.client.writeLarge(0..<20)
+            try disk.crowd()
+            var count = 20
+            while try await node.client.putLarge(count).status == 200 { count += 1 }
+            try await node.client.expectLarge(0..<count)
+            #expect(try await node.client.storage()["problems"]?.text.contains("nearly full") == true)
+            node.child.send(SIGKILL)
+            #expect(try await node.ended().exit == .signal(SIGKILL))
+            try disk.crowd()
+            node = try await SingleNode.start(data: disk.path, output: outputs + "/second.log", words)
+            try await node.client.expectLarge(0..<count)
+            try FileManager.default.removeItem(atPath: disk.path + "/ballast")
+            try await Storage.until("a write is taken") { try await node.client.putLarge(count).status == 200 }
+            await node.stop()
+        }
+    }
+
+    @Test func `a cluster whose disks are all suddenly full elects another leader and answers reads`() async throws {
+        try await SmallDisk.withCluster(mebibytes: 100) { real, disks in
+            try await real.client.writeLarge(0..<3)
+            for (place, disk) in disks.enumerated() {
+                try await real.client.expectLarge(0..<3, from: place)
+                try disk.crowd()
+            }
+            let leader = try await real.leader()
+            try await real.cluster.kill(leader)
+            for place in 0..<3 where place != leader {
+                try await Storage.until("a read is answered") {
+                    try await real.client.fetched("/cluster/v1/registers/r2", from: place).status == 200
+                }
+            }
+        }
+    }
+
+    @Test func `recover leaves the cluster alone for a running node, and works inside a linked volume`() async throws {
+        try await SmallDisk.withCluster(mebibytes: 100) { real, disks in
+            let leader = try await real.leader()
+            let place = (leader + 1) % 3
+            let member = real.cluster.layout.members[place]
+            try await real.client.writeLarge(0..<3, to: place)
+            func recover(from endpoint: Endpoint) async throws -> SingleNode.Ending {
+                try await Storage.command(
+                    ["recover", "--from-peers", "http://\(endpoint)", "--data-dir", member.dataDirectory],
+                    in: member.directory)
+            }
+            #expect(try await recover(from: real.cluster.endpoints[leader]).text.contains("a node runs on"))
+            #expect(try await real.client.members(first: leader).members.count == 3)
+            try await real.cluster.kill(place)
+            let other = try await SingleNode.start(
+                data: member.directory + "/other", output: member.directory + "/other.log", Storage.shortLog)
+            #expect(try await recover(from: other.client.endpoints[0]).text.contains("but these nodes are of"))
+            await other.stop()
+            let done = try await recover(from: real.cluster.endpoints[leader])
+            try #require(done.exit == .code(0), "\(done.text)")
+            #expect(
+                try FileManager.default.contentsOfDirectory(atPath: disks[place].path).sorted() == ["damaged-1", "log"])
+            let node = try await SingleNode.start(data: member.dataDirectory, output: member.directory + "/new.log")
+            try await real.until("the new node votes") {
+                try await real.client.members(first: leader).member(4)?.role == "voter"
+            }
+            try await node.client.expectLarge(0..<3)
+            await node.stop()
+        }
+    }
+}

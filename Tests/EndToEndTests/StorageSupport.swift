@@ -1,0 +1,96 @@
+import Client
+import ClusterTools
+import Foundation
+import JSON
+import Testing
+
+/// What the tests of small disks and shared files ask of real nodes.
+enum Storage {
+    /// Each entry is compressed by itself, so the same noise again saves nothing.
+    private static let noise = Array(SingleNode.noise(60_000).utf8)
+    static let shortLog = ["--segment-bytes", "9437184", "--checkpoint-bytes", "200000", "--keep-entries", "5"]
+
+    static func value(_ number: Int) -> [UInt8] { Array("value \(number) ".utf8) + noise }
+
+    /// Asks every 50 ms, for at most a minute.
+    static func until(_ what: String, _ holds: () async throws -> Bool) async throws {
+        let deadline = ContinuousClock.now + .seconds(60)
+        while try await !holds() {
+            try #require(ContinuousClock.now < deadline, "not within a minute: \(what)")
+            try await Task.sleep(for: .milliseconds(50))
+        }
+    }
+
+    static func text(_ path: String) throws -> String { try String(contentsOfFile: path, encoding: .utf8) }
+
+    /// Runs a command of `mneme` to its end.
+    static func command(_ words: [String], in directory: String) async throws -> SingleNode.Ending {
+        let output = "\(directory)/\(UUID().uuidString).log"
+        let child = try ChildProcess(executable: RealCluster.executable, arguments: words, outputPath: output)
+        let exit = await child.exited(within: .seconds(60))
+        if exit == nil { child.send(SIGKILL) }
+        return SingleNode.Ending(exit: exit, text: try text(output))
+    }
+}
+
+extension MemoryClient {
+    func fetched(_ target: String, from place: Int = 0) async throws -> HTTPResponse {
+        try await sendOnce(ClientRequest(method: "GET", target: target), to: place, timeoutMilliseconds: 20_000)
+            .response
+    }
+
+    func putLarge(_ number: Int, key: Int? = nil, to place: Int = 0) async throws -> HTTPResponse {
+        let request = ClientRequest(
+            method: "PUT", target: "/cluster/v1/registers/r\(key ?? number)", body: Storage.value(number))
+        return try await sendOnce(request, to: place, timeoutMilliseconds: 20_000).response
+    }
+
+    /// Writes registers of 60 KB. An election may come between, but no refusal for want of room.
+    nonisolated func writeLarge(_ numbers: Range<Int>, keyCount: Int = .max, to place: Int = 0) async throws {
+        for number in numbers {
+            try await Storage.until("register \(number) is written") {
+                let answer = try await putLarge(number, key: number % keyCount, to: place)
+                try #require(!answer.bodyText.contains("nearly full"), "\(number): \(answer.bodyText)")
+                return answer.status == 200
+            }
+        }
+    }
+
+    func expectLarge(_ numbers: Range<Int>, from place: Int = 0) async throws {
+        for number in numbers {
+            let answer = try await fetched("/cluster/v1/registers/r\(number)", from: place)
+            let isRight = answer.bodyBytes == Storage.value(number)
+            try #require(isRight, "\(number): \(answer.bodyText.prefix(200))")
+        }
+    }
+
+    func storage(of place: Int = 0) async throws -> JSONValue {
+        try await status(of: place).document["storage"] ?? .null
+    }
+}
+
+extension SmallDisk {
+    /// Takes what is free, as another program would.
+    func crowd() throws {
+        let descriptor = open("\(path)/ballast", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
+        try #require(descriptor >= 0)
+        defer { close(descriptor) }
+        let zeros = [UInt8](repeating: 0, count: 1 << 20)
+        while write(descriptor, zeros, zeros.count) > 0 {}
+    }
+
+    /// Runs three nodes whose data directories are links to mount points of this size.
+    static func withCluster(mebibytes: Int, _ body: (RealCluster, [SmallDisk]) async throws -> Void) async throws {
+        let disks = try (0..<3).map { _ in try mountBlocking(mebibytes: mebibytes) }
+        defer { for disk in disks { #expect(throws: Never.self) { try disk.remove() } } }
+        func link(_ layout: ClusterLayout) throws {
+            for (member, disk) in zip(layout.members, disks) {
+                try FileManager.default.createDirectory(atPath: member.directory, withIntermediateDirectories: true)
+                try FileManager.default.createSymbolicLink(atPath: member.dataDirectory, withDestinationPath: disk.path)
+            }
+        }
+        try await RealCluster.run(nodes: 3, serveArguments: Storage.shortLog, prepare: link) {
+            try await body($0, disks)
+        }
+    }
+}
