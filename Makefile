@@ -25,7 +25,7 @@ MESH_FAULTS := stores-cut,stores-kill,stores-trouble,kill,transfer
 MUTANT_ARGUMENTS ?= --trials 3
 
 .PHONY: help demo test lint format build harness bench chaos matrix cases power failover mesh mesh-chaos sim explore mutants mutants-real membership upgrade \
-    freshness fuzz model eval setup clean
+    small-disks freshness fuzz model eval setup clean
 
 help: ## list the commands
 	@awk -F':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' Makefile
@@ -85,6 +85,9 @@ chaos: harness ## hurt real clusters for five minutes, and check every promise; 
 matrix: harness ## every workload under every mix of faults: an hour; ARGUMENTS='--seconds 20' for less
 	@.build/release/mneme-jepsen matrix $(ARGUMENTS)
 
+small-disks: harness ## an hour of chaos for three nodes on disks that hold 2.5 times their data; ARGUMENTS='--seconds 20' for less
+	@.build/release/mneme-jepsen chaos --small-disks 96 --nodes 3 --rate 40 --seconds 450 $(ARGUMENTS)
+
 cases: harness ## the situations in which systems that keep the last write lose data
 	@.build/release/mneme-jepsen cases $(ARGUMENTS)
 
@@ -138,6 +141,7 @@ sim: setup ## simulate clusters with faults; ARGUMENTS='--seeds 1..100 --profile
 	@.build/release/mneme-sim ledger
 	@.build/release/mneme-sim run $(or $(ARGUMENTS),--seeds 1..1000)
 	@.build/release/mneme-sim store --seeds 1..40
+	@.build/release/mneme-sim store --small-disks --seeds 1..40
 	@.build/release/mneme-sim promises --seeds 1..100
 
 setup: ## install the Debian packages that the build needs, if they are missing
