@@ -84,11 +84,15 @@ import Testing
             try await SmallDisk.with(mebibytes: 160) { disk, _ in
                 try files.createDirectory(atPath: disk.path + "/lost+found", withIntermediateDirectories: false)
                 try await run.restore(to: disk.path, servedFrom: disk.path)
+                for name in try files.contentsOfDirectory(atPath: disk.path + "/log") where name.hasSuffix(".tmp") {
+                    try files.removeItem(atPath: "\(disk.path)/log/\(name)")
+                }
+                try disk.crowd()
                 // Looked at first: no peer is asked, not even for want of an address.
                 let recover = try await RestoreRun.mneme([
                     "recover", "--from-peers", "http://127.0.0.1:1", "--data-dir", disk.path,
                 ])
-                #expect(recover.exit == .code(1) && recover.text.contains("is a mount point"), "\(recover.text)")
+                #expect(recover.exit == .code(1) && recover.text.contains("no room for a new log"), "\(recover.text)")
             }
             try await SmallDisk.with(mebibytes: 4) { disk, _ in
                 let full = try await RestoreRun.mneme(

@@ -23,6 +23,8 @@ public final class MnemeDatabase: Database {
         public var modelDirectory: String?
         /// What stands between the nodes and the system's clocks and disks; nil: nothing.
         public var shims: Shims?
+        /// The disks are small ones that write in place, on which no node may end for want of room.
+        public var hasSmallDisks = false
         /// Another build for the first start of single nodes, by place; every later start has the ordinary one.
         public var firstExecutables: @Sendable (Int) -> String? = { _ in nil }
         /// A bug that a test build is to have.

@@ -70,7 +70,8 @@ public struct LastCopiesNemesis: Nemesis {
             Targets.running(bed).count == mneme.nodes.count, let leader = await mneme.leader(),
             let roles = CopyRoles(count: mneme.nodes.count, leader: leader, &dice)
         else { return nil }
-        let ailment = ailment ?? dice.pick(Ailment.allCases)
+        // `full` is a copy-on-write disk that refuses an append half-way, which has to end the node.
+        let ailment = ailment ?? dice.pick(Ailment.allCases.filter { $0 != .full || !mneme.options.hasSmallDisks })
         let links = Link.all(of: mneme.nodes.count)
         let harm: [(String, JSONValue)]
         do throws(HarnessError) {

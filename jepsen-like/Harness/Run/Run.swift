@@ -102,7 +102,8 @@ public struct Run: Sendable {
         let wanted = try Workloads.named(options.workload).serveArguments
         mneme.serveArguments += options.serveArguments + wanted.filter { !options.serveArguments.contains($0) }
         mneme.serveArguments += mesh?.clusterArguments ?? []
-        if options.faults.contains(where: Nemeses.wantsShims) || options.smallDisksDataMebibytes != nil {
+        mneme.hasSmallDisks = options.smallDisksDataMebibytes != nil
+        if options.faults.contains(where: Nemeses.wantsShims) || mneme.hasSmallDisks {
             mneme.shims = try Shims(
                 libraries: options.libraries, directory: data + "/shims", isLoaded: options.sabotage != .missingShim)
         }
