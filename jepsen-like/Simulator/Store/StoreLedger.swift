@@ -75,8 +75,9 @@ final class LedgerMachine: ReplicatedStateMachine, @unchecked Sendable {
     func digest(at index: LogIndex) -> [UInt8]? { machine.digest(at: index) }
 
     func apply(_ commands: [CommittedCommand]) throws(StateMachineError) -> [[UInt8]] {
-        let outcomes = try machine.apply(commands)
+        // Noted first: a batch outlives a failure of the checkpoint that follows its commit.
         for command in commands { ledger.applied(command, on: node) }
+        let outcomes = try machine.apply(commands)
         ledger.count(.applied)
         return outcomes
     }
