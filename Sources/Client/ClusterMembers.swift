@@ -43,6 +43,9 @@ public struct ClusterMembers: Hashable, Sendable {
     /// The document as it came.
     public var document: JSONValue
 
+    /// Tells the cluster from others of its name, in hex; nil while it has none.
+    public var identity: String? { document["cluster_identity"]?.stringValue }
+
     public func member(_ id: UInt64) -> ClusterMember? { members.first { $0.id == id } }
 
     /// - Returns: nil and the name of the field that is missing or of the wrong type.

@@ -12,6 +12,15 @@ public struct ClusterJoin: Sendable {
         public var nodeID: UInt64
         public var clusterID: String
         public var members: [ClusterMember]
+        /// It is zero where the cluster has none yet.
+        public var identity: UInt64
+
+        init(nodeID: UInt64, of cluster: ClusterMembers) {
+            self.nodeID = nodeID
+            clusterID = cluster.clusterID
+            members = cluster.members
+            identity = cluster.identity.flatMap { UInt64($0, radix: 16) } ?? 0
+        }
     }
 
     private let client: MemoryClient
@@ -30,7 +39,7 @@ public struct ClusterJoin: Sendable {
         do throws(ClientError) {
             let answer = try await client.addMember(member, waitMilliseconds: 0)
             guard let id = answer.ids.first else { throw .invalidRequest("the cluster named no id") }
-            return Ticket(nodeID: id, clusterID: answer.cluster.clusterID, members: answer.cluster.members)
+            return Ticket(nodeID: id, of: answer.cluster)
         } catch {
             throw ToolError("join the cluster", error)
         }
@@ -39,7 +48,9 @@ public struct ClusterJoin: Sendable {
     /// Asks for a place for a node that starts anew where another was: it replaces that one, if that one still counts.
     /// - Parameter old: the id of before; nil when the directory does not tell any more, which is well only when the
     ///   cluster has taken the new node in already.
-    public func askForPlace(of old: UInt64?, at address: String) async throws(ToolError) -> Ticket {
+    /// - Parameter formerAddress: where the directory says that `old` was. Every cluster has a node 1, so without this
+    ///   check a mistyped endpoint would replace a healthy voter of a neighbour.
+    public func askForPlace(of old: UInt64?, at address: String, formerAddress: String? = nil) async throws(ToolError) -> Ticket {
         let known: ClusterMembers
         do throws(ClientError) { known = try await client.members() } catch {
             throw ToolError("see the members", error)
@@ -47,12 +58,17 @@ public struct ClusterJoin: Sendable {
         if let waiting = known.members.first(where: { $0.address == address && $0.incarnation == nil }),
             waiting.role != "voter"
         {
-            return Ticket(nodeID: waiting.id, clusterID: known.clusterID, members: known.members)
+            return Ticket(nodeID: waiting.id, of: known)
         }
         guard let old else {
             throw ToolError(
                 "the directory does not say which node it was; name it by --replaces. The members are:\n"
                     + MembershipText.table(known))
+        }
+        if let formerAddress, let member = known.member(old), ![formerAddress, address].contains(member.address) {
+            throw ToolError(
+                "this directory is node \(old) at \(formerAddress), but the cluster that answered has its node \(old) "
+                    + "at \(member.address): it may be another cluster. If it is the right one, add --replaces \(old)")
         }
         switch known.member(old)?.role {
         case "voter": return try await ask(NewMember(address: address, replaces: old))
@@ -63,7 +79,7 @@ public struct ClusterJoin: Sendable {
                 let answer = try await client.changeMembers(
                     add: [NewMember(address: address)], remove: [old], waitMilliseconds: 0)
                 guard let id = answer.ids.first else { throw .invalidRequest("the cluster named no id") }
-                return Ticket(nodeID: id, clusterID: answer.cluster.clusterID, members: answer.cluster.members)
+                return Ticket(nodeID: id, of: answer.cluster)
             } catch {
                 throw ToolError("join the cluster", error)
             }

@@ -34,6 +34,8 @@ public struct MembershipView: Hashable, Sendable {
         }
     }
     public var clusterName: String
+    /// Tells the cluster from others of its name; zero while it has none.
+    public var identity: UInt64
     /// The node that answers.
     public var nodeID: UInt64
     public var term: UInt64
@@ -47,8 +49,9 @@ public struct MembershipView: Hashable, Sendable {
 
     public init(
         clusterName: String, nodeID: UInt64, term: UInt64, leaderID: UInt64?, isJoint: Bool, nextFreeID: UInt64,
-        featureLevel: UInt16, members: [Member]
+        featureLevel: UInt16, members: [Member], identity: UInt64 = 0
     ) {
+        self.identity = identity
         self.clusterName = clusterName
         self.nodeID = nodeID
         self.term = term

@@ -174,7 +174,7 @@ struct ServeCommand: AsyncParsableCommand {
             throw ServeFailure(message: "\(error)")
         }
         return try flags.joined(
-            nodeID: ticket.nodeID, clusterName: ticket.clusterID, address: address,
+            nodeID: ticket.nodeID, clusterName: ticket.clusterID, identity: ticket.identity, address: address,
             seeds: ticket.members.map { ($0.id, $0.address) })
     }
 }

@@ -91,20 +91,25 @@ enum MembershipRoutes {
 
     static func document(_ view: MembershipView) -> JSONValue {
         [
-            "cluster_id": .string(view.clusterName), "feature_level": .integer(Int64(view.featureLevel)),
+            "cluster_id": .string(view.clusterName), "cluster_identity": hexadecimal(view.identity),
+            "feature_level": .integer(Int64(view.featureLevel)),
             "joint": .bool(view.isJoint), "leader_id": .number(view.leaderID),
             "members": .array(view.members.map(document)), "next_free_id": .number(view.nextFreeID),
             "node_id": .number(view.nodeID), "term": .number(view.term),
         ]
     }
 
+    /// Zero stands for a number that is not known yet, and becomes null.
+    private static func hexadecimal(_ number: UInt64) -> JSONValue {
+        let digits = String(number, radix: 16)
+        return number == 0 ? .null : .string(String(repeating: "0", count: 16 - digits.count) + digits)
+    }
+
     static func document(_ member: MembershipView.Member) -> JSONValue {
-        let digits = String(member.incarnation, radix: 16)
-        let incarnation = String(repeating: "0", count: 16 - digits.count) + digits
         var object = JSONObject()
         object["address"] = .string(member.address)
         object["id"] = .number(member.id)
-        object["incarnation"] = member.incarnation == 0 ? .null : .string(incarnation)
+        object["incarnation"] = hexadecimal(member.incarnation)
         object["lag_entries"] = .number(member.lagEntries)
         object["last_contact_ms"] = .number(member.lastContactMilliseconds)
         object["match_index"] = .number(member.matchIndex)

@@ -18,6 +18,7 @@ public enum MembershipText {
             ])
         }
         var lines = ["cluster \(cluster.clusterID), term \(cluster.term), as node \(cluster.nodeID) knows it"]
+        if let identity = cluster.identity { lines[0] += "; identity \(identity)" }
         if cluster.isJoint { lines.append("a change of voters is under way") }
         return lines.joined(separator: "\n") + "\n" + table.text
     }

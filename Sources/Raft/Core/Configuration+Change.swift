@@ -113,7 +113,7 @@ extension Configuration {
         let votersChange = newVoters.sorted() != voters
         let result = Configuration(
             members: next, voters: newVoters, outgoing: votersChange ? voters : [],
-            usedThrough: usedThrough, featureLevel: featureLevel)
+            usedThrough: usedThrough, featureLevel: featureLevel, identity: identity)
         guard result != self else { throw .nothingToDo }
         return result
     }
@@ -124,7 +124,7 @@ extension Configuration {
         let gone = outgoing.filter { !voters.contains($0) }
         return Configuration(
             members: members.filter { !gone.contains($0.id) }, voters: voters, usedThrough: usedThrough,
-            featureLevel: featureLevel)
+            featureLevel: featureLevel, identity: identity)
     }
 
     /// The same voters with what the leader learned of its members: their directories and a feature level all can
@@ -137,7 +137,7 @@ extension Configuration {
         }
         return Configuration(
             members: next, voters: voters, outgoing: outgoing, usedThrough: usedThrough,
-            featureLevel: max(featureLevel, level))
+            featureLevel: max(featureLevel, level), identity: identity)
     }
 
     private func check(_ change: MembershipChange) throws(MembershipProblem) {

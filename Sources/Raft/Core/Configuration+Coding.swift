@@ -5,6 +5,7 @@
 /// count (UInt16) · members ascending · voter count (UInt16) · voters (UInt64 each, ascending) · outgoing count
 /// (UInt16) · outgoing voters. Member: id (UInt64) · incarnation (UInt64) · priority (UInt8) · flags (UInt8, bit 0
 /// joining) · replaces (UInt64, 0 for none) · address length (UInt16) · address (UTF-8).
+/// A configuration with an identity has version 3, and the identity (UInt64, not 0) at its end.
 /// The decoder must never accept bytes it would not itself have written.
 
 public struct ConfigurationDecodingError: Error, Hashable, Sendable, CustomStringConvertible {
@@ -16,28 +17,32 @@ extension Configuration {
     /// More members than any cluster can use; a bound for decoding (invariant 13).
     public static let membersMax = 64
     private static let version: UInt8 = 2
+    private static let identityVersion: UInt8 = 3
 
     public func encode() -> [UInt8] {
         var writer = ConfigurationWriter()
-        writer.uint8(Configuration.version)
+        writer.uint8(identity == 0 ? Configuration.version : Configuration.identityVersion)
         writer.uint16(featureLevel)
         writer.node(usedThrough)
         writer.members(members)
         writer.nodes(voters)
         writer.nodes(outgoing)
+        if identity != 0 { writer.uint64(identity) }
         return writer.bytes
     }
 
     public static func decode(_ bytes: [UInt8]) throws(ConfigurationDecodingError) -> Configuration {
         var reader = ConfigurationReader(bytes, "configuration")
         let found = try reader.uint8("version")
-        guard found == version else { throw reader.problem("unknown version \(found)") }
+        guard found == version || found == identityVersion else { throw reader.problem("unknown version \(found)") }
         let featureLevel = try reader.uint16("feature level")
         let usedThrough = try reader.node("used through")
         let members = try reader.members("members")
         let voters = try reader.nodes("voters", isAscending: true)
         let outgoing = try reader.nodes("outgoing voters", isAscending: true)
+        let identity = found == identityVersion ? try reader.uint64("identity") : 0
         try reader.finish()
+        guard found == version || identity != 0 else { throw reader.problem("an identity of zero") }
         guard !voters.isEmpty else { throw reader.problem("no voters") }
         for voter in voters + outgoing where !members.contains(where: { $0.id == voter }) {
             throw reader.problem("voter \(voter) is no member")
@@ -46,7 +51,8 @@ extension Configuration {
             throw reader.problem("a member beyond \(usedThrough), the last id used")
         }
         return Configuration(
-            members: members, voters: voters, outgoing: outgoing, usedThrough: usedThrough, featureLevel: featureLevel)
+            members: members, voters: voters, outgoing: outgoing, usedThrough: usedThrough, featureLevel: featureLevel,
+            identity: identity)
     }
 }
 

@@ -16,6 +16,12 @@ public struct Configuration: Hashable, Sendable {
     public private(set) var usedThrough: NodeID
     /// What every member can read and apply; gates new kinds of entries and commands during a rolling upgrade.
     public private(set) var featureLevel: UInt16
+    /// Tells this cluster from every other, whatever their names. A leader draws it, and once that entry is committed
+    /// it never changes. It is zero until then.
+    public private(set) var identity: UInt64
+
+    /// Builds below this feature level cannot read a configuration that has an identity.
+    public static let identityLevel: UInt16 = 4
 
     /// What a node holds that has not heard of its cluster yet: no members, no quorum, nobody may stand.
     public static let none = Configuration()
@@ -26,11 +32,12 @@ public struct Configuration: Hashable, Sendable {
         outgoing = []
         usedThrough = NodeID(0)
         featureLevel = 0
+        identity = 0
     }
 
     public init(
         members: [Member], voters: [NodeID], outgoing: [NodeID] = [], usedThrough: NodeID = NodeID(0),
-        featureLevel: UInt16 = 0
+        featureLevel: UInt16 = 0, identity: UInt64 = 0
     ) {
         precondition(!voters.isEmpty, "invariant 11: a configuration has at least one voter")
         self.members = members.sorted { $0.id < $1.id }
@@ -38,6 +45,7 @@ public struct Configuration: Hashable, Sendable {
         self.outgoing = Configuration.normalised(outgoing)
         self.usedThrough = max(usedThrough, self.members.last?.id ?? NodeID(0))
         self.featureLevel = featureLevel
+        self.identity = identity
         var previous: NodeID?
         for member in self.members {
             precondition(previous != member.id, "invariant 11: \(member.id) is a member twice")
@@ -86,6 +94,15 @@ public struct Configuration: Hashable, Sendable {
     public func isVoter(_ id: NodeID) -> Bool { voters.contains(id) || outgoing.contains(id) }
     /// Was a member once and is none now.
     public func wasRemoved(_ id: NodeID) -> Bool { id <= usedThrough && !isMember(id) }
+
+    /// The same with an identity made from `seed`, if it has none yet and all members can read one.
+    func identified(seed: UInt64) -> Configuration {
+        guard identity == 0, featureLevel >= Configuration.identityLevel else { return self }
+        var mixer = SplitMix64(seed: seed)
+        var next = self
+        next.identity = max(1, mixer.next())
+        return next
+    }
 
     private static func normalised(_ nodes: [NodeID]) -> [NodeID] {
         var result: [NodeID] = []

@@ -90,7 +90,9 @@ extension RaftCore {
     }
 
     private mutating func refineConfiguration() {
+        // The incarnation was drawn at random for this directory, which belongs to no other cluster.
         let next = bindingDirectories(of: configuration).refining(incarnations: [], featureLevel: commonFeatureLevel)
+            .identified(seed: options.incarnation)
         if next != configuration { appendConfiguration(next, proposal: .none) }
     }
 }

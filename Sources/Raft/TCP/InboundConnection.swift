@@ -135,7 +135,8 @@ final class InboundConnection: ChannelInboundHandler {
             return
         }
         if let reason = core.admit(hello, on: context.channel) {
-            refuse(reason, context: context, because: "\(hello.from) wants \(hello.to): \(reason)")
+            let proof = version >= Hello.claimsVersion ? core.admission.proof(to: hello.from) : nil
+            refuse(reason, proof: proof, context: context, because: "\(hello.from) wants \(hello.to): \(reason)")
             return
         }
         phase = .open(hello.from)
@@ -143,18 +144,19 @@ final class InboundConnection: ChannelInboundHandler {
         let known = core.knownRuns(of: hello)
         greeting = (hello, known)
         let welcome = Welcome(
-            from: core.nodeID, incarnation: core.incarnation, protocolVersion: version, knownRuns: known)
+            from: core.nodeID, incarnation: core.incarnation, protocolVersion: version, knownRuns: known,
+            claim: core.admission.claim(to: hello.from))
         write(.welcome(welcome), context: context, promise: nil)
     }
 
-    private func refuse(_ reason: HandshakeRefusal.Reason, context: ChannelHandlerContext, because words: String) {
+    private func refuse(_ reason: HandshakeRefusal.Reason, proof: RefusalProof? = nil, context: ChannelHandlerContext, because words: String) {
         phase = .closing
         core.complain("refused a connection", of: context.channel, reason: words)
         let version = core.options.protocolVersions.upperBound
         let refusal = HandshakeRefusal(reason: reason, from: core.nodeID, protocolVersion: version)
         let promise = context.eventLoop.makePromise(of: Void.self)
         promise.futureResult.assumeIsolated().whenComplete { _ in context.close(promise: nil) }
-        write(.refusal(refusal), context: context, promise: promise)
+        write(.refusal(refusal, proof: proof), context: context, promise: promise)
     }
 
     private func write(_ control: ControlFrame, context: ChannelHandlerContext, promise: EventLoopPromise<Void>?) {

@@ -216,9 +216,8 @@ final class PeerLink {
         switch control {
         case .hello, .present:
             throw .notAHandshake
-        case .refusal(let refusal):
-            self.refusal = refusal
-            problem = "refused: \(refusal)"
+        case .refusal(let refusal, let proof):
+            refused(refusal, proof: proof)
             channel.close(promise: nil)
         case .welcome(let welcome):
             guard welcome.from == peer else {
@@ -228,7 +227,7 @@ final class PeerLink {
                 throw .invalidValue(field: "welcome.protocolVersion", value: UInt64(welcome.protocolVersion))
             }
             statistics.incarnation = welcome.incarnation
-            if let reason = core.admission.refusal(of: peer, incarnation: welcome.incarnation) {
+            if let reason = core.admission.refusal(of: welcome) {
                 reject(reason, channel)
                 return
             }
@@ -252,6 +251,22 @@ final class PeerLink {
             core.logger.info("connected to peer", metadata: metadata)
             core.asked(peer)
             core.report(.connected(peer))
+        }
+    }
+
+    private func refused(_ refusal: HandshakeRefusal, proof: RefusalProof?) {
+        self.refusal = refusal
+        problem = "refused: \(refusal)"
+        if core.admission.isDismissed(by: refusal, proof: proof) {
+            core.report(.dismissed(refusal))
+        } else if refusal.reason.isFinal {
+            problem = "refused (\(refusal.reason)) by a node that does not prove to be of this cluster"
+        } else if let proof, refusal.from == peer, proof.claim.identity == 0,
+            core.admission.refusal(of: peer, incarnation: proof.incarnation) == .otherDirectory
+        {
+            statistics.incarnation = proof.incarnation
+            rejection = .otherDirectory
+            problem = "the node there has another data directory: it was wiped, or is of another cluster"
         }
     }
 

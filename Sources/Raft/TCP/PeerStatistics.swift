@@ -45,6 +45,8 @@ public enum ConnectionEvent: Hashable, Sendable {
     case inboundDisconnected(NodeID)
     /// A dial was answered by a refusal.
     case refused(NodeID, HandshakeRefusal)
+    /// This node's own cluster has refused it for good, so it should stop.
+    case dismissed(HandshakeRefusal)
     /// This node turned the peer away, whoever had dialled.
     case rejected(NodeID, HandshakeRefusal.Reason)
     /// A peer knows a run of this node that its directory does not. Nothing is sent or heard any more.

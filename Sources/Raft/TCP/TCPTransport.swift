@@ -34,12 +34,13 @@ public final class TCPTransport: Transport {
     ///   - advertised: where other nodes reach this one, for those that do not know it yet; port 0 stands for the one
     ///     that is listened on. nil: they are not told.
     ///   - committed: the newest committed configuration known at start; decides who is refused.
+    ///   - joinedIdentity: what the cluster told a node that joined it; zero for a founder.
     ///   - peers: where the other nodes listen; an entry for this node itself is ignored.
     ///   - runs: by which older copies of data directories are known; nil: they are not.
     ///   - eventLoop: the core's loop; all channels live on it and messages are delivered on it.
     public init(
         nodeID: NodeID, clusterID: [UInt8], incarnation: UInt64 = 0, advertised: PeerAddress? = nil,
-        committed: Configuration = .none, peers: [NodeID: PeerAddress], runs: PeerRuns? = nil,
+        committed: Configuration = .none, joinedIdentity: UInt64 = 0, peers: [NodeID: PeerAddress], runs: PeerRuns? = nil,
         eventLoop: any EventLoop, options: TCPOptions = TCPOptions(), logger: Logger
     ) {
         self.nodeID = nodeID
@@ -47,8 +48,8 @@ public final class TCPTransport: Transport {
         self.options = options
         core = NIOLoopBoundBox.makeBoxSendingValue(
             TransportCore(
-                admission: PeerAdmission(nodeID: nodeID, clusterID: clusterID, configuration: committed),
-                incarnation: incarnation, advertised: advertised, peers: peers, runs: runs,
+                admission: PeerAdmission(nodeID: nodeID, clusterID: clusterID, incarnation: incarnation, configuration: committed, joinedIdentity: joinedIdentity),
+                advertised: advertised, peers: peers, runs: runs,
                 eventLoop: eventLoop, options: options, logger: logger),
             eventLoop: eventLoop)
     }

@@ -14,6 +14,7 @@ extension TransportCore {
     }
 
     func updatePeers(following configuration: Configuration, seeds: [NodeID: PeerAddress]) {
+        admission.newest = configuration
         var next = seeds.filter { !configuration.wasRemoved($0.key) }
         for member in configuration.members {
             guard !member.address.isEmpty else { continue }

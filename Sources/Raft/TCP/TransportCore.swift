@@ -22,7 +22,6 @@ final class TransportCore {
         var run: RunMark
     }
 
-    let incarnation: UInt64
     let eventLoop: any EventLoop
     let options: TCPOptions
     let logger: Logger
@@ -55,13 +54,12 @@ final class TransportCore {
     var participation: Participation
 
     init(
-        admission: PeerAdmission, incarnation: UInt64, advertised: PeerAddress?, peers: [NodeID: PeerAddress],
+        admission: PeerAdmission, advertised: PeerAddress?, peers: [NodeID: PeerAddress],
         runs: PeerRuns?, eventLoop: any EventLoop, options: TCPOptions, logger: Logger
     ) {
         self.runs = runs
         participation = Participation(phase: runs == nil ? .open : .asking)
         self.admission = admission
-        self.incarnation = incarnation
         self.advertised = advertised
         self.peers = peers
         self.eventLoop = eventLoop
@@ -70,13 +68,14 @@ final class TransportCore {
     }
 
     var nodeID: NodeID { admission.nodeID }
+    var incarnation: UInt64 { admission.incarnation }
     var isListening: Bool { phase == .running && server != nil }
 
     func hello(to peer: NodeID) -> Hello {
         Hello(
             clusterID: admission.clusterID, from: nodeID, to: peer, incarnation: incarnation,
             address: advertised.map { "\($0)" } ?? "", versions: options.protocolVersions,
-            run: runs?.own.current ?? .none)
+            run: runs?.own.current ?? .none, claim: admission.claim(to: peer))
     }
 
     // MARK: Start and stop

@@ -35,7 +35,8 @@ public enum TransportError: Error, Hashable, Sendable, CustomStringConvertible {
                 + "stop that process or choose another port"
         case .addressNotAvailable(let address):
             "cannot listen for peers on \(address): this machine has no such address. If it was given a new one, start "
-                + "with --advertise HOST:PORT: the other nodes find out by themselves"
+                + "with --advertise HOST:PORT: the other nodes find out by themselves. Behind an address translation, "
+                + "say where to listen with --raft-host"
         case .notPermitted(let address):
             "cannot listen for peers on \(address): not permitted; choose a port above 1023"
         case .cannotListen(let address, let reason): "cannot listen for peers on \(address): \(reason)"

@@ -10,7 +10,7 @@ public struct Hello: Hashable, Sendable {
     /// Fixed first bytes: they tell this protocol from anything else that may connect to the port.
     public static let magic: [UInt8] = Array("MnemRaft".utf8)
     /// The newest version this build speaks; grows when messages change so that older nodes cannot read them.
-    public static let protocolVersion: UInt16 = 4
+    public static let protocolVersion: UInt16 = 5
     /// This build still speaks the version of the first release. Two nodes use the newest that both speak.
     public static let protocolVersionMin: UInt16 = 3
     /// What this build speaks.
@@ -19,11 +19,13 @@ public struct Hello: Hashable, Sendable {
     static let layoutVersion: UInt16 = 2
     /// The first version in which runs are told apart.
     public static let runsVersion: UInt16 = 4
+    /// The first version in which clusters of the same name are told apart.
+    public static let claimsVersion: UInt16 = 5
     public static let clusterIDBytes = 16
 
     /// What the dialler speaks.
     public var versions: ClosedRange<UInt16>
-    /// `clusterIDBytes` bytes, equal on all nodes of a cluster.
+    /// `clusterIDBytes` bytes made from the name of the cluster, which other clusters may have too.
     public var clusterID: [UInt8]
     public var from: NodeID
     public var to: NodeID
@@ -34,10 +36,13 @@ public struct Hello: Hashable, Sendable {
     public var address: String
     /// The dialler's run; from version 4 on.
     public var run: RunMark
+    /// It travels from version 5 on.
+    public var claim: ClusterClaim
 
     public init(
         clusterID: [UInt8], from: NodeID, to: NodeID, incarnation: UInt64 = 0, address: String = "",
-        versions: ClosedRange<UInt16> = Hello.protocolVersions, run: RunMark = .none
+        versions: ClosedRange<UInt16> = Hello.protocolVersions, run: RunMark = .none,
+        claim: ClusterClaim = .none
     ) {
         precondition(clusterID.count == Hello.clusterIDBytes, "a cluster id has 16 bytes")
         precondition(address.utf8.count <= Member.addressBytesMax, "the address of a node has a limit")
@@ -48,6 +53,7 @@ public struct Hello: Hashable, Sendable {
         self.address = address
         self.versions = versions
         self.run = run
+        self.claim = claim
     }
 
     /// The newest version that the dialler and a node speaking `ours` have in common.
@@ -67,16 +73,19 @@ public struct Welcome: Hashable, Sendable {
     /// Runs of the dialler's directory that the welcoming node knows of, at most `PeerMarks.runsOfDirectoryMax`; from
     /// version 4 on. A dialler that does not find them all in its own history is an older copy, and sends nothing.
     public var knownRuns: [RunMark]
+    /// It travels from version 5 on.
+    public var claim: ClusterClaim
 
     public init(
         from: NodeID, incarnation: UInt64 = 0, protocolVersion: UInt16 = Hello.protocolVersion,
-        knownRuns: [RunMark] = []
+        knownRuns: [RunMark] = [], claim: ClusterClaim = .none
     ) {
         precondition(knownRuns.count <= PeerMarks.runsOfDirectoryMax, "more runs of one directory than anybody keeps")
         self.from = from
         self.incarnation = incarnation
         self.protocolVersion = protocolVersion
         self.knownRuns = knownRuns
+        self.claim = claim
     }
 }
 
@@ -87,7 +96,7 @@ public struct HandshakeRefusal: Hashable, Sendable, CustomStringConvertible {
         /// The dialler wanted a node that this one is not.
         case otherNode = 2
         case otherVersion = 3
-        /// The dialler has an id that no node can have.
+        /// The dialler has an id that no node can have, or an unknown one and no proof that it belongs here.
         case unknownNode = 4
         /// The dialler claims the id of the node it dialled.
         case ownID = 5
@@ -96,7 +105,7 @@ public struct HandshakeRefusal: Hashable, Sendable, CustomStringConvertible {
         /// The id was removed from the cluster.
         case removed = 7
 
-        /// Whether no later connection of the same process can fare better, so that the refused node should stop.
+        /// Whether no later connection of the same process can fare better, if the refusal is believed.
         public var isFinal: Bool { self == .otherDirectory || self == .removed }
     }
     public var reason: Reason
@@ -135,7 +144,8 @@ public enum ControlFrame: Hashable, Sendable {
     case hello(Hello)
     /// The connection is taken; messages may follow.
     case welcome(Welcome)
-    case refusal(HandshakeRefusal)
+    /// The proof is there when both sides speak version 5.
+    case refusal(HandshakeRefusal, proof: RefusalProof? = nil)
     /// From version 4 on, this is the dialler's answer to the welcome: it found itself in what the other side
     /// remembers, which it may have nothing else to tell for months, and this is what it demands of others. At most
     /// `PeerMarks.runsMax` runs.
@@ -156,20 +166,26 @@ extension ControlFrame {
     /// Node, incarnation and run.
     private static let knownRunBytes = 32
 
+    private var encodedBytes: Int {
+        var size: Int
+        switch self {
+        case .hello(let hello):
+            size = ControlFrame.helloFixedBytes + hello.address.utf8.count
+            if hello.versions.upperBound >= Hello.runsVersion { size += ControlFrame.runBytes }
+            if hello.versions.upperBound >= Hello.claimsVersion { size += ClusterClaim.encodedBytes }
+        case .welcome(let welcome):
+            size = ControlFrame.welcomeFixedBytes
+            if welcome.protocolVersion >= Hello.runsVersion { size += 1 + welcome.knownRuns.count * Self.runBytes }
+            if welcome.protocolVersion >= Hello.claimsVersion { size += ClusterClaim.encodedBytes }
+        case .refusal(_, let proof): size = proof == nil ? 12 : 12 + RefusalProof.encodedBytes
+        case .present(let runs): size = 3 + runs.count * ControlFrame.knownRunBytes
+        }
+        return size
+    }
+
     /// The body of the frame.
     public func encode() -> [UInt8] {
-        let size =
-            switch self {
-            case .hello(let hello):
-                ControlFrame.helloFixedBytes + hello.address.utf8.count
-                    + (hello.versions.upperBound >= Hello.runsVersion ? ControlFrame.runBytes : 0)
-            case .welcome(let welcome):
-                ControlFrame.welcomeFixedBytes
-                    + (welcome.protocolVersion >= Hello.runsVersion
-                        ? 1 + welcome.knownRuns.count * ControlFrame.runBytes : 0)
-            case .refusal: 12
-            case .present(let runs): 3 + runs.count * ControlFrame.knownRunBytes
-            }
+        let size = encodedBytes
         return [UInt8](unsafeUninitializedCapacity: size) { buffer, initialized in
             var writer = WireWriter(UnsafeMutableRawBufferPointer(buffer))
             switch self {
@@ -184,11 +200,13 @@ extension ControlFrame {
                     writer.uint8(UInt8(truncatingIfNeeded: welcome.knownRuns.count))
                     for run in welcome.knownRuns { writer.run(run) }
                 }
-            case .refusal(let refusal):
+                if welcome.protocolVersion >= Hello.claimsVersion { welcome.claim.encode(to: &writer) }
+            case .refusal(let refusal, let proof):
                 writer.uint8(ControlFrame.refusalType)
                 writer.uint8(refusal.reason.rawValue)
                 writer.uint16(refusal.protocolVersion)
                 writer.uint64(refusal.from.rawValue)
+                proof?.encode(to: &writer)
             case .present(let runs):
                 writer.uint8(ControlFrame.presentType)
                 writer.uint16(UInt16(truncatingIfNeeded: runs.count))
@@ -226,16 +244,18 @@ extension ControlFrame {
                 }
                 for _ in 0..<count { known.append(try reader.run("welcome.knownRun")) }
             }
-            frame = .welcome(Welcome(from: from, incarnation: incarnation, protocolVersion: version, knownRuns: known))
+            let claim = version >= Hello.claimsVersion ? try ClusterClaim(decoding: &reader) : .none
+            frame = .welcome(
+                Welcome(from: from, incarnation: incarnation, protocolVersion: version, knownRuns: known, claim: claim))
         case refusalType:
             let code = try reader.uint8("refusal.reason")
             guard let reason = HandshakeRefusal.Reason(rawValue: code) else {
                 throw .invalidValue(field: "refusal.reason", value: UInt64(code))
             }
             let version = try reader.uint16("refusal.protocolVersion")
-            frame = .refusal(
-                HandshakeRefusal(
-                    reason: reason, from: NodeID(try reader.uint64("refusal.from")), protocolVersion: version))
+            let from = NodeID(try reader.uint64("refusal.from"))
+            let proof = reader.remainingBytes >= RefusalProof.encodedBytes ? try RefusalProof(decoding: &reader) : nil
+            frame = .refusal(HandshakeRefusal(reason: reason, from: from, protocolVersion: version), proof: proof)
         case presentType:
             let count = try reader.uint16("present.runs")
             guard count <= PeerMarks.runsMax else { throw .invalidValue(field: "present.runs", value: UInt64(count)) }
@@ -268,6 +288,7 @@ extension Hello {
         writer.uint16(UInt16(address.count))
         writer.bytes(address)
         if versions.upperBound >= Hello.runsVersion { writer.run(run) }
+        if versions.upperBound >= Hello.claimsVersion { claim.encode(to: &writer) }
     }
 
     fileprivate init(decoding reader: inout WireReader) throws(WireError) {
@@ -293,9 +314,10 @@ extension Hello {
             throw .invalidValue(field: "hello.address", value: UInt64(length))
         }
         let run = newest >= Hello.runsVersion ? try reader.run("hello.run") : .none
+        let claim = newest >= Hello.claimsVersion ? try ClusterClaim(decoding: &reader) : .none
         self.init(
             clusterID: clusterID, from: from, to: to, incarnation: incarnation, address: address,
-            versions: oldest...newest, run: run)
+            versions: oldest...newest, run: run, claim: claim)
     }
 }
 

@@ -23,7 +23,10 @@ public struct Founding: Hashable, Sendable {
     public var nodeID: UInt64
     /// Empty: written by a version that did not record it.
     public var clusterName: String
-    /// Where this node listens for the others.
+    /// The identity of the cluster that took this node in, by which it knows its leader before it has a log. It is zero
+    /// for a founder, and where the cluster had none yet.
+    public var identity: UInt64 = 0
+    /// Where the others reach this node.
     public var address: PeerAddress?
     /// Ascending by id.
     public var members: [Member]
@@ -82,6 +85,7 @@ extension Founding {
             Founding.heading, isJoining ? "joining" : "founding", "cluster \(clusterName)", "node \(nodeID)",
             "address \(Founding.text(address))",
         ]
+        if identity != 0 { lines.append("identity \(String(identity, radix: 16))") }
         for member in members { lines.append("member \(member.id) \(Founding.text(member.address))") }
         let text = lines.joined(separator: "\n") + "\n"
         return Array((text + "checksum \(Founding.checksum(text))\n").utf8)
@@ -119,6 +123,9 @@ extension Founding {
             case "founding": found.isJoining = false
             case "joining": found.isJoining = true
             case "cluster": found.clusterName = rest
+            case "identity":
+                guard let identity = UInt64(rest, radix: 16) else { throw damaged("'\(line)'") }
+                found.identity = identity
             case "node": found.nodeID = UInt64(rest) ?? 0
             case "address": found.address = try address(rest, damaged)
             case "member":
@@ -151,5 +158,3 @@ extension Founding {
         do throws(PeerAddressError) { return try PeerAddress(parsing: text) } catch { throw damaged("\(error)") }
     }
 }
-
-/// Lower-case digits.

@@ -101,7 +101,7 @@ public final class NodeServer: Sendable {
             listen: listen.host, port: listen.port,
             observe: { event in
                 switch event {
-                case .refused(_, let refusal) where refusal.reason.isFinal: ending.end(.refused("\(refusal)"))
+                case .dismissed(let refusal): ending.end(.refused("\(refusal)"))
                 case .outdated(let directory): ending.end(.refused("\(directory)"))
                 default: break
                 }

@@ -49,7 +49,8 @@ struct RunningParts {
         transport = TCPTransport(
             nodeID: NodeID(configuration.nodeID), clusterID: configuration.clusterIDBytes,
             incarnation: directory.identity.incarnation, advertised: configuration.founding.address,
-            committed: replicated ?? configuration.founding.configuration, peers: seeds, runs: runs, eventLoop: loop,
+            committed: replicated ?? configuration.founding.configuration,
+            joinedIdentity: configuration.founding.identity, peers: seeds, runs: runs, eventLoop: loop,
             options: TCPOptions(), logger: logger)
         // All members are asked whether they know this directory, not just those that it was founded with.
         if let replicated {
@@ -116,7 +117,8 @@ struct RunningParts {
         }
         return Configuration(
             members: members, voters: configuration.voters, outgoing: configuration.outgoing,
-            usedThrough: configuration.usedThrough, featureLevel: configuration.featureLevel)
+            usedThrough: configuration.usedThrough, featureLevel: configuration.featureLevel,
+            identity: configuration.identity)
     }
 
     func makeService(_ node: RaftNode, _ ending: EndSignal) -> MemoryCluster {

@@ -116,7 +116,7 @@ public struct ServeFlags: Sendable {
     /// What a node writes down that a cluster has just taken in.
     /// - Parameter seeds: members of that cluster with the addresses of their Raft listeners.
     public func joined(
-        nodeID: UInt64, clusterName name: String, address: String, seeds: [(id: UInt64, address: String)]
+        nodeID: UInt64, clusterName name: String, identity: UInt64 = 0, address: String, seeds: [(id: UInt64, address: String)]
     ) throws(ServeConfiguration.Problem) -> Founding {
         guard clusterName == nil || clusterName == name else {
             throw Problem("--join leads to cluster '\(name)', but --cluster-id says '\(clusterName ?? "")'")
@@ -126,9 +126,11 @@ public struct ServeFlags: Sendable {
             for seed in seeds where !seed.address.isEmpty && seed.id != nodeID {
                 members.append(Founding.Member(id: seed.id, address: try PeerAddress(parsing: seed.address)))
             }
-            return Founding(
+            var founding = Founding(
                 isJoining: true, nodeID: nodeID, clusterName: name, address: try PeerAddress(parsing: address),
                 members: members)
+            founding.identity = identity
+            return founding
         } catch {
             throw Problem("the cluster named a member that cannot be reached: \(error)", isUsage: false)
         }

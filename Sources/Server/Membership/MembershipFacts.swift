@@ -20,7 +20,7 @@ struct MembershipFacts: Hashable, Sendable {
         MembershipView(
             clusterName: clusterName, nodeID: nodeID, term: term, leaderID: leaderID, isJoint: configuration.isJoint,
             nextFreeID: configuration.nextFreeID.rawValue, featureLevel: configuration.featureLevel,
-            members: configuration.members.map { view($0, nodeID: nodeID) })
+            members: configuration.members.map { view($0, nodeID: nodeID) }, identity: configuration.identity)
     }
 
     private func view(_ member: RaftCoreMember, nodeID: UInt64) -> MembershipView.Member {
