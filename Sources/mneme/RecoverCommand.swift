@@ -44,10 +44,11 @@ struct RecoverCommand: AsyncParsableCommand {
         }
         do {
             let ticket = try await ClusterJoin(endpoints: endpoints).askForPlace(
-                of: replaces ?? found?.nodeID, at: address)
+                of: replaces ?? found?.nodeID, at: address,
+                formerAddress: replaces == nil ? found?.address?.description : nil)
             let flags = ServeFlags(dataDirectory: directory, host: "127.0.0.1", port: 0)
             let founding = try flags.joined(
-                nodeID: ticket.nodeID, clusterName: ticket.clusterID, address: address,
+                nodeID: ticket.nodeID, clusterName: ticket.clusterID, identity: ticket.identity, address: address,
                 seeds: ticket.members.map { ($0.id, $0.address) })
             var configuration = try ServeConfiguration(flags: flags, founding: founding)
             configuration.segmentBytes = segmentBytes
