@@ -7,5 +7,5 @@ public enum FeatureLevel {
     /// This level adds the stream of changes, peers, callers, an agreed time, and the promises that apply keeps.
     public static let changes: UInt16 = 3
     /// This build follows every level up to this one.
-    public static let max: UInt16 = 3
+    public static let max: UInt16 = 4
 }
