@@ -35,21 +35,37 @@ public final class Console: Sendable {
     }
 
     public static func error(_ text: String) {
-        write(text + "\n", to: .standardError)
+        // There is nowhere left to report that this failed.
+        _ = write(text + "\n", to: STDERR_FILENO)
     }
 
-    /// Written at once, unlike `print`, which keeps text back when it goes to a pipe.
+    /// Writes to standard output at once. After a failure the command goes on, but nothing more is written, so that the
+    /// output has no hole in the middle.
     public static func write(_ text: String) {
-        write(text, to: .standardOutput)
+        guard outputFailure == nil, let code = write(text, to: STDOUT_FILENO) else { return }
+        failure.withLock { $0 = code }
     }
 
-    private static func write(_ text: String, to file: FileHandle) {
-        do {
-            try file.write(contentsOf: Data(text.utf8))
-        } catch {
-            // Whoever read this has left, as `head` does, and what the command was asked to do goes on without them.
-            return
+    /// The `errno` with which standard output failed, if it has.
+    public static var outputFailure: Int32? { failure.withLock { $0 } }
+    private static let failure = Mutex<Int32?>(nil)
+
+    /// - Returns: the `errno` of a failure.
+    private static func write(_ text: String, to descriptor: Int32) -> Int32? {
+        var rest = Array(text.utf8)[...]
+        while !rest.isEmpty {
+            let count = rest.withUnsafeBytes { Foundation.write(descriptor, $0.baseAddress, $0.count) }
+            if count >= 0 {
+                rest = rest.dropFirst(count)
+            } else if errno == EAGAIN {
+                // Whoever shares the descriptor has made it non-blocking.
+                var wanted = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
+                poll(&wanted, 1, -1)
+            } else if errno != EINTR {
+                return errno
+            }
         }
+        return nil
     }
 
     /// Formats a duration as seconds with two decimals.

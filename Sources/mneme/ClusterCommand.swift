@@ -81,7 +81,7 @@ struct ClusterStatusCommand: AsyncParsableCommand {
                 let prefix = watch && SystemText.isTerminal(1) ? "\u{1b}[H\u{1b}[J" : ""
                 Console.write(prefix + view.table + "\n")
             }
-            guard watch else {
+            guard watch, Console.outputFailure == nil else {
                 if !view.hasLeader { throw ExitCode(ExitStatus.failure) }
                 return
             }

@@ -29,8 +29,7 @@ struct Mneme: AsyncParsableCommand {
         ])
 
     static func main() async {
-        // A reader that goes away (`mneme list | head`) must not end a cluster or a drill with a signal.
-        signal(SIGPIPE, SIG_IGN)
+        ProcessLife.begin()
         let arguments = ArgumentOrder.globalsBehindCommand(Array(CommandLine.arguments.dropFirst()))
         guard !arguments.isEmpty else {
             Console.error(helpMessage())
@@ -49,6 +48,7 @@ struct Mneme: AsyncParsableCommand {
             } else {
                 try command.run()
             }
+            ProcessLife.end(ExitStatus.success)
         } catch {
             end(with: error)
         }
@@ -57,18 +57,11 @@ struct Mneme: AsyncParsableCommand {
     /// Prints what the error says where it belongs and ends the process.
     private static func end(with error: any Error) -> Never {
         let code = exitCode(for: error)
-        if code == .validationFailure {
-            Console.error(fullMessage(for: error))
-            Foundation.exit(ExitStatus.usage)
-        }
-        guard code.isSuccess else {
-            let message = fullMessage(for: error)
-            if !message.isEmpty { Console.error(message) }
-            Foundation.exit(code.rawValue)
-        }
+        if code == .validationFailure { ProcessLife.end(ExitStatus.usage, saying: fullMessage(for: error)) }
+        guard code.isSuccess else { ProcessLife.end(code.rawValue, saying: fullMessage(for: error)) }
         // Help and version come as errors too.
         print(fullMessage(for: error))
-        Foundation.exit(ExitStatus.success)
+        ProcessLife.end(ExitStatus.success)
     }
 }
 

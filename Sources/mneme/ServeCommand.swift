@@ -48,6 +48,8 @@ struct ServeCommand: AsyncParsableCommand {
     var peers: [String] = []
     @Option(help: "Port for other nodes (default: the one that --peer names for this node).")
     var raftPort: Int?
+    @Option(help: "Address to listen on for other nodes (default: the one that they dial).")
+    var raftHost: String?
     @Option(help: ArgumentHelp("Join a running cluster through this node, or several.", valueName: "http://a,b"))
     var join: String?
     @Option(
@@ -125,7 +127,7 @@ struct ServeCommand: AsyncParsableCommand {
         configuration.electionTimeoutMilliseconds = electionTimeoutMs
         configuration.heartbeatMilliseconds = max(10, electionTimeoutMs / 10)
         if exitWithParent { ParentWatch.endWithParent() }
-        var logger = Logger(label: "mneme", factory: { StreamLogHandler.standardError(label: $0) })
+        var logger = NodeOutput.logger(label: "mneme")
         logger.logLevel = Logger.Level(rawValue: logLevel) ?? .info
         let end: NodeEnd
         do {
@@ -134,10 +136,7 @@ struct ServeCommand: AsyncParsableCommand {
         } catch {
             throw ServeFailure(message: "\(error)")
         }
-        if case .refused(let reason) = end {
-            Console.error("Error: \(reason)")
-            throw ExitCode(ServeCommand.notTaken)
-        }
+        if case .refused(let reason) = end { ProcessLife.end(ServeCommand.notTaken, saying: "Error: \(reason)") }
     }
 
     /// EX_CONFIG: starting again changes nothing, so a supervisor should not try.
@@ -148,6 +147,7 @@ struct ServeCommand: AsyncParsableCommand {
         var flags = ServeFlags(
             dataDirectory: dataDirectory, host: host, port: port, nodeID: nodeID, clusterName: clusterID, peers: peers,
             raftPort: raftPort, advertise: advertise)
+        flags.raftHost = raftHost
         flags.tlsCertificate = tlsCert
         flags.tlsKey = tlsKey
         flags.mtlsAllowlist = mtlsAllowlist

@@ -43,6 +43,14 @@ public enum TransportError: Error, Hashable, Sendable, CustomStringConvertible {
         }
     }
 
+    /// Whether the host may be at fault: this machine does not have it, or cannot resolve it.
+    public var isOfHost: Bool {
+        switch self {
+        case .addressNotAvailable, .cannotListen: true
+        default: false
+        }
+    }
+
     init(listening address: PeerAddress, failure: any Error) {
         switch (failure as? IOError)?.errnoCode {
         case EADDRINUSE: self = .addressInUse(address)

@@ -131,7 +131,8 @@ public struct HandshakeRefusal: Hashable, Sendable, CustomStringConvertible {
         case .ownID: "\(from) has the same node id as this node"
         case .otherDirectory:
             "\(from) knows this node id with another data directory: what that directory held is what the cluster "
-                + "counts on. Start with that directory, or join as a new node with a new id"
+                + "counts on. Start with that directory, or join as a new node with a new id. If this node is to "
+                + "found a new cluster, one of its --peer addresses leads to another cluster"
         case .removed:
             "\(from) says that this node was removed from the cluster. Ids are never used twice: to take part again, "
                 + "join as a new node with a new id and an empty directory"

@@ -92,6 +92,7 @@ final class MemoryCluster: MemoryService {
         let giveUp = min(deadline, facts.clock.monotonicNanoseconds() + Self.leaderWaitNanoseconds)
         while store.featureLevel() < level {
             guard facts.clock.monotonicNanoseconds() + Self.retryNanoseconds < giveUp, !Task.isCancelled else {
+                if node.status.leader == nil { throw .unavailable(reason: withoutLeader()) }
                 throw .unavailable(
                     reason:
                         "not all members of the cluster run a build of feature level \(level) yet, or "
@@ -259,6 +260,12 @@ final class MemoryCluster: MemoryService {
         guard !configuration.isNone else {
             return "node \(facts.nodeID) has not heard from the leader of its cluster yet; it was started to join one"
         }
+        // Until the log names the directories of a majority, an election needs every vote.
+        guard configuration.hasQuorum({ configuration.member($0)?.incarnation != 0 }) else {
+            let founders = configuration.members.map { "\($0.id.rawValue)=\($0.address)" }.joined(separator: ", ")
+            return "no leader is known yet: a new cluster starts once all its founders run and reach each other, "
+                + "a majority is not enough. The founders are \(founders)"
+        }
         let voters = configuration.voters.count
         return "no leader is known in term \(status.term.rawValue): node \(facts.nodeID) of \(voters) is "
             + "\(status.role.rawValue) and needs \(voters / 2 + 1) nodes that reach each other"
@@ -295,6 +302,7 @@ final class MemoryCluster: MemoryService {
         ClusterMetrics.text(
             core: node.status, applied: store.applied(), gauges: node.gauges.current,
             vectors: store.keepsVectors ? store.vectorReport() : nil, nodeID: facts.nodeID)
+            + NodeOutput.metricsText(nodeID: facts.nodeID)
     }
 }
 

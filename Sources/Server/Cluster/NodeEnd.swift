@@ -1,4 +1,3 @@
-import Dispatch
 import Foundation
 import Logging
 import Synchronization
@@ -39,7 +38,8 @@ final class EndSignal: Sendable {
     /// - Parameter isFinal: starting again would not change it, so a supervisor should not.
     func stopAtOnce(_ reason: String, isFinal: Bool = false) -> Never {
         logger.critical("stopping at once: \(reason)")
-        fflush(nil)
+        // The other lanes run on meanwhile, so the wait is short.
+        NodeOutput.drain(milliseconds: 500)
         _exit(isFinal ? 78 : 70)
     }
 
@@ -77,21 +77,5 @@ final class EndSignal: Sendable {
             }
             waiter?.resume(returning: nil)
         }
-    }
-}
-
-/// SIGINT and SIGTERM as an event.
-enum TerminationSignal {
-    static func wait() async {
-        for name in [SIGINT, SIGTERM] { signal(name, SIG_IGN) }
-        let (stream, continuation) = AsyncStream.makeStream(of: Void.self)
-        let sources = [SIGINT, SIGTERM].map { name in
-            let source = DispatchSource.makeSignalSource(signal: name, queue: .global())
-            source.setEventHandler { continuation.finish() }
-            source.resume()
-            return source
-        }
-        for await _ in stream {}
-        for source in sources { source.cancel() }
     }
 }

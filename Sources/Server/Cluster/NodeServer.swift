@@ -73,15 +73,15 @@ public final class NodeServer: Sendable {
             replicated: replicated, logger: logger)
         let node = try parts.makeNode(started, machine: machine, ending: ending, logger: logger)
         node.start()
-        let raftPort = try await listen(parts, node, ending)
+        let raftAddress = try await listen(parts, node, ending)
         let service = parts.makeService(node, ending)
         let federation = try parts.makeFederation(service, node, logger: logger)
         let http = makeHTTPServer(
             parts.makeAPI(service, node, federation), options: httpOptions, tls: tls, loops: parts.clientLoops,
-            raftPort: raftPort, ready: ready)
+            raftAddress: raftAddress, ready: ready)
         let background = parts.startBackground(service, node, federation, logger: logger)
         defer { for task in background { task.cancel() } }
-        let end = try await serve(http, node, until: stopSignal, ending)
+        let end = try await serve(http, node, until: stopSignal ?? TerminationSignal.stream(), ending)
         logger.info("stopping")
         for task in background { task.cancel() }
         // A node that has stopped refuses what these wait for, so they end; the loops they use end after them.
@@ -94,10 +94,22 @@ public final class NodeServer: Sendable {
         return end
     }
 
-    /// - Returns: the port that other nodes connect to; nil for a cluster of one that nobody can join.
-    private func listen(_ parts: RunningParts, _ node: RaftNode, _ ending: EndSignal) async throws -> Int? {
+    /// - Returns: where this node listens for the others; nil for a cluster of one that nobody can join.
+    private func listen(_ parts: RunningParts, _ node: RaftNode, _ ending: EndSignal) async throws -> PeerAddress? {
         guard let listen = configuration.listen else { return nil }
-        return try await parts.transport.start(
+        do {
+            return try await self.listen(on: listen, parts, node, ending)
+        } catch let error as TransportError {
+            guard error.isOfHost, let host = configuration.translatedHost else { throw error }
+            logger.warning("\(listen.host) is no address of this machine: listening for other nodes on \(host) instead")
+            return try await self.listen(on: PeerAddress(host: host, port: listen.port), parts, node, ending)
+        }
+    }
+
+    private func listen(
+        on listen: PeerAddress, _ parts: RunningParts, _ node: RaftNode, _ ending: EndSignal
+    ) async throws -> PeerAddress {
+        let port = try await parts.transport.start(
             listen: listen.host, port: listen.port,
             observe: { event in
                 switch event {
@@ -107,6 +119,7 @@ public final class NodeServer: Sendable {
                 }
             },
             receive: { node.receive($0) })
+        return PeerAddress(host: listen.host, port: port)
     }
 
     private func stop(_ node: RaftNode) async {
@@ -114,7 +127,7 @@ public final class NodeServer: Sendable {
     }
 
     private func serve(
-        _ http: HTTPServer, _ node: RaftNode, until stopSignal: AsyncStream<Void>?,
+        _ http: HTTPServer, _ node: RaftNode, until stopSignal: AsyncStream<Void>,
         _ ending: EndSignal
     ) async throws -> NodeEnd {
         try await withThrowingTaskGroup(of: NodeEnd?.self) { group in
@@ -123,11 +136,7 @@ public final class NodeServer: Sendable {
                 return nil
             }
             group.addTask {
-                if let stopSignal {
-                    for await _ in stopSignal {}
-                } else {
-                    await TerminationSignal.wait()
-                }
+                for await _ in stopSignal {}
                 return .stopped
             }
             group.addTask { await ending.value() }
@@ -160,16 +169,16 @@ public final class NodeServer: Sendable {
 
     private func makeHTTPServer(
         _ api: MemoryAPI, options: HTTPServerOptions, tls: TLSContext?, loops: MultiThreadedEventLoopGroup,
-        raftPort: Int?, ready: (@Sendable (Int) -> Void)?
+        raftAddress: PeerAddress?, ready: (@Sendable (Int) -> Void)?
     ) -> HTTPServer {
         let (nodeID, host) = (configuration.nodeID, configuration.host)
-        let group = raftPort.map { "raft \(configuration.listen?.host ?? host):\($0)" } ?? "a group of one"
+        let group = raftAddress.map { "raft \($0)" } ?? "a group of one"
         let scheme = tls == nil ? "http" : "https"
         return HTTPServer(
             host: host, port: configuration.port, options: options, tls: tls, eventLoopGroup: loops, logger: logger,
             onBound: { port in
-                print("mneme: node \(nodeID) ready: \(scheme)://\(host):\(port) (\(group))")
-                fflush(nil)
+                let address = PeerAddress(host: host, port: port)
+                NodeOutput.announce("mneme: node \(nodeID) ready: \(scheme)://\(address) (\(group))")
                 ready?(port)
             },
             handler: { await api.respond(to: $0) })

@@ -17,6 +17,8 @@ public struct ServeConfiguration: Sendable {
     public var peersWereNamed: Bool
     /// Where this node listens for the others; nil for a cluster of one that nobody can join.
     public var listen: PeerAddress?
+    /// Where it listens instead if the advertised host turns out to be none of this machine's.
+    var translatedHost: String?
     /// nil: the HTTP listener speaks plain HTTP.
     public var security: ListenerSecurity?
     public var leaseReads = false
@@ -66,14 +68,25 @@ public struct ServeConfiguration: Sendable {
         var founding = try Self.founding(flags, found)
         let own = founding.ownAddress
         if let own {
-            listen = PeerAddress(host: own.host, port: flags.raftPort ?? own.port)
+            listen = PeerAddress(host: Self.listenHost(flags, dialled: own), port: flags.raftPort ?? own.port)
+            if flags.advertise != nil, flags.raftHost == nil { translatedHost = flags.host }
         } else if let port = flags.raftPort, port > 0 {
-            listen = PeerAddress(host: flags.host, port: port)
+            listen = PeerAddress(host: ServeFlags.bare(flags.raftHost ?? flags.host), port: port)
+        } else if flags.raftHost != nil {
+            throw Problem("--raft-host needs --raft-port or --peer")
         }
         founding.address = own ?? listen
         // A founder that is alone is reached where it listens, so that others can join it.
         if !founding.isJoining, founding.members.count == 1 { founding.members[0].address = founding.address }
         self.founding = founding
+    }
+
+    /// Two different ports show an address translation, which ends at `--host`. That is not taken where it would open
+    /// the port on all networks, or hide it on loopback: command lines that rely on the advertised host go on working.
+    private static func listenHost(_ flags: ServeFlags, dialled: PeerAddress) -> String {
+        if let host = flags.raftHost { return ServeFlags.bare(host) }
+        guard flags.advertise != nil, let port = flags.raftPort, port != dialled.port else { return dialled.host }
+        return PeerAddress(host: flags.host, port: port).mayReplace(dialled) ? flags.host : dialled.host
     }
 
     private static func founding(_ flags: ServeFlags, _ found: Founding?) throws(Problem) -> Founding {

@@ -18,6 +18,8 @@ public struct ServeFlags: Sendable {
     /// `ID=HOST:PORT` of every founder including this node; empty for a cluster of one, or when the directory knows.
     public var peers: [String]
     public var raftPort: Int?
+    /// Where this node listens for the others, if not where they dial it.
+    public var raftHost: String?
     /// `HOST:PORT` where the other nodes reach this one; only for a node that joins.
     public var advertise: String?
     /// PEM files for the HTTP listener, and the list of the clients that it lets in.
@@ -30,7 +32,7 @@ public struct ServeFlags: Sendable {
         peers: [String] = [], raftPort: Int? = nil, advertise: String? = nil
     ) {
         self.dataDirectory = dataDirectory
-        self.host = host
+        self.host = Self.bare(host)
         self.port = port
         self.nodeID = nodeID
         self.clusterName = clusterName
@@ -40,6 +42,11 @@ public struct ServeFlags: Sendable {
     }
 
     typealias Problem = ServeConfiguration.Problem
+
+    /// An IPv6 address may be given in brackets, as it is printed.
+    static func bare(_ host: String) -> String {
+        host.hasPrefix("[") && host.hasSuffix("]") ? String(host.dropFirst().dropLast()) : host
+    }
 
     func check() throws(Problem) {
         if nodeID == 0 { throw Problem("--node-id must be at least 1 (got 0)") }
@@ -110,7 +117,7 @@ public struct ServeFlags: Sendable {
                 "--join needs --raft-port PORT (with the host of --host) or --advertise HOST:PORT: the other nodes "
                     + "must know for good where this one is reached")
         }
-        return "\(PeerAddress(host: host, port: raftPort))"
+        return "\(PeerAddress(host: Self.bare(raftHost ?? host), port: raftPort))"
     }
 
     /// What a node writes down that a cluster has just taken in.
