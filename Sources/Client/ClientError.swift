@@ -22,6 +22,8 @@ public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
     /// No endpoint answered usefully. `mayHaveTakenEffect` holds the key to retry with when it was a write whose end
     /// is not known.
     case allEndpointsFailed([EndpointFailure], mayHaveTakenEffect: String?)
+    /// A change of the cluster was sent and not answered. It has no key with which it could be repeated.
+    case changeUnknown(EndpointFailure)
     /// A node answered with an error status; `message` is its error text.
     case refused(endpoint: Endpoint, status: Int, message: String)
     /// A node answered 2xx, but not with what the contract says.
@@ -34,6 +36,9 @@ public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .allEndpointsFailed(let failures, let key):
             ClientError.listing(failures, retryKey: key)
+        case .changeUnknown(let failure):
+            "\(failure)\nThe change may or may not have taken effect, and still can; "
+                + "look at 'mneme cluster members' before you repeat it."
         case .refused(_, _, let message): message
         case .unexpectedAnswer(let endpoint, let reason): "\(endpoint) answered out of contract: \(reason)"
         case .invalidRequest(let reason): reason

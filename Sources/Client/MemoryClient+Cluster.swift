@@ -1,13 +1,7 @@
 /// The calls about the cluster itself: its members and its leader.
-///
-/// A change that a node may have made is never sent again. The client tries another node only if the first was not
-/// reached or answered 503 "nothing was changed".
 import JSON
 
 extension MemoryClient {
-    /// A node decides about a change for up to ten seconds before it begins to wait for the end.
-    private static let decisionMilliseconds: Int64 = 12_000
-
     /// Who belongs to the cluster, as one node knows it; match and lag are the leader's to know.
     /// - Parameter fromLeader: asks the node that leads, when it is one of the endpoints.
     public func members(fromLeader: Bool = false, first: Int? = nil) async throws(ClientError) -> ClusterMembers {
@@ -17,7 +11,7 @@ extension MemoryClient {
         for index in endpoints.indices {
             let answer: ClusterMembers
             do throws(ClientError) {
-                answer = try clusterMembers(try await sendOnce(request, to: index, timeoutMilliseconds: 2_000))
+                answer = try clusterMembers(try await sendOnce(request, to: index, timeoutMilliseconds: shareMilliseconds))
             } catch {
                 // The list is known already; only the figures of the leader would have been added.
                 continue
@@ -60,8 +54,10 @@ extension MemoryClient {
         body["promote"] = .array(promote.map(JSONValue.id))
         body["priorities"] = .object(
             JSONObject(priorities.sorted { $0.key < $1.key }.map { ("\($0.key)", .integer(Int64($0.value))) }))
-        body["wait_ms"] = .integer(waitMilliseconds)
-        return try await change("POST", "/cluster/v1/change", body, waitMilliseconds, first)
+        // A priority is in force as soon as it is decided, so there is no end to wait for.
+        let wait = add.isEmpty && remove.isEmpty && promote.isEmpty ? 0 : waitMilliseconds
+        body["wait_ms"] = .integer(wait)
+        return try await change("POST", "/cluster/v1/change", body, wait, first)
     }
 
     /// Moves leadership to `target`, or to whoever is fittest.
@@ -99,42 +95,5 @@ extension MemoryClient {
         let (members, badField) = ClusterMembers.read(.object(try object(answer)))
         guard let members else { throw outOfContract(answer, "no valid '\(badField)'") }
         return members
-    }
-
-    /// Goes on to the next endpoint only where nothing can have happened.
-    private func sendUnkeyed(
-        _ method: String, _ target: String, _ body: JSONObject, _ waitMilliseconds: Int64, _ first: Int?
-    ) async throws(ClientError) -> Answer {
-        let request = ClientRequest(method: method, target: target, body: JSONValue.object(body).encoded())
-        let clock = ContinuousClock()
-        let deadline = clock.now + .milliseconds(options.callTimeoutMilliseconds)
-        while true {
-            var failures: [EndpointFailure] = []
-            for offset in endpoints.indices {
-                let index = ((first ?? 0) + offset) % endpoints.count
-                do throws(ClientError) {
-                    let answer = try await sendOnce(
-                        request, to: index, timeoutMilliseconds: waitMilliseconds + Self.decisionMilliseconds)
-                    guard answer.response.status == 503, !ErrorText.saysOutcomeUnknown(answer.response) else {
-                        return answer
-                    }
-                    let reason = "503 \(ErrorText.message(of: answer.response))"
-                    failures.append(
-                        EndpointFailure(endpoint: endpoints[index], reason: reason, isConnectFailure: false))
-                } catch {
-                    guard case .allEndpointsFailed(let found, _) = error, found.allSatisfy(\.isConnectFailure) else {
-                        throw error
-                    }
-                    failures += found
-                }
-                if Task.isCancelled { throw .cancelled }
-            }
-            let nobodyListens = failures.allSatisfy(\.isConnectFailure) && options.givesUpWhenNobodyListens
-            let pause = Duration.milliseconds(options.roundPauseMilliseconds)
-            guard !nobodyListens, clock.now + pause < deadline else {
-                throw .allEndpointsFailed(failures, mayHaveTakenEffect: nil)
-            }
-            do { try await Task.sleep(for: pause) } catch { throw .cancelled }
-        }
     }
 }

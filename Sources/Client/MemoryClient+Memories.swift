@@ -116,7 +116,7 @@ extension MemoryClient {
     /// Reads the answer to a get.
     /// - Returns: nil when there is no such memory.
     public nonisolated func memory(from answer: Answer) throws(ClientError) -> MemoryWithLinks? {
-        if answer.response.status == 404 { return nil }
+        if answer.response.status == 404, answer.response.isFromMneme { return nil }
         let document = try object(answer)
         guard let memory = document["memory"].flatMap(MemoryRecord.init) else {
             throw outOfContract(answer, "no memory")
@@ -199,6 +199,7 @@ extension MemoryClient {
     nonisolated func object(_ answer: Answer) throws(ClientError) -> JSONObject {
         let response = answer.response
         guard (200..<300).contains(response.status) else {
+            guard response.isFromMneme else { throw outOfContract(answer, response.foreignText) }
             throw .refused(
                 endpoint: answer.endpoint, status: response.status, message: ErrorText.message(of: response))
         }

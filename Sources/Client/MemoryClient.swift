@@ -11,8 +11,10 @@ public actor MemoryClient {
     /// With less time than this no attempt is begun but the first: one that cannot be answered in time only makes the
     /// outcome of a write unknown.
     private static let attemptMillisecondsMin: Int64 = 50
+    /// This is longer than an election, so that a healthy cluster seldom gets a request twice.
+    private static let shareMillisecondsMax: Int64 = 2_000
 
-    private let eventLoop: any EventLoop
+    let eventLoop: any EventLoop
     /// The connection to each endpoint, or the attempt to make it; shared by all callers.
     private var slots: [EventLoopFuture<HTTPConnection>?]
     private var preferred = 0
@@ -42,6 +44,7 @@ public actor MemoryClient {
     }
 
     /// Sends until a node answers with anything but 503, through all endpoints, in rounds, until the call's time is up.
+    /// An endpoint that is silent for its share of the time is still waited for while the next one is asked.
     ///
     /// A timeout or a lost connection leaves open whether the node acted; repeating is safe because reads change
     /// nothing that matters and writes carry an idempotency key.
@@ -50,43 +53,45 @@ public actor MemoryClient {
         precondition(
             request.method == "GET" || request.idempotencyKey != nil || request.target.hasPrefix("/api/v1/recall"),
             "a write without an idempotency key must not be retried")
-        let clock = ContinuousClock()
-        let deadline = clock.now + .milliseconds(options.callTimeoutMilliseconds)
-        let start = first ?? preferred
-        var mayHaveTakenEffect = false
-        // The last failure of each endpoint; a round that the deadline cuts short keeps those of the round before.
-        var lastFailures = endpoints.map { endpoint in
-            EndpointFailure(endpoint: endpoint, reason: "not asked, the time was up", isConnectFailure: false)
-        }
+        let deadline = ContinuousClock.now + .milliseconds(options.callTimeoutMilliseconds)
+        let (index, response) = try await race(request, start: first ?? preferred, until: deadline)
+        if first == nil { preferred = index }
+        return Answer(endpoint: endpoints[index], response: response)
+    }
+
+    func race(
+        _ request: ClientRequest, start: Int, until deadline: ContinuousClock.Instant
+    ) async throws(ClientError) -> AttemptRace.Winner {
+        var race = AttemptRace(endpoints: endpoints, eventLoop: eventLoop)
+        var isFirst = true
         while true {
-            var failures: [EndpointFailure] = []
             for offset in endpoints.indices {
                 let index = (start + offset) % endpoints.count
-                let remaining = (deadline - clock.now).milliseconds
-                guard remaining >= Self.attemptMillisecondsMin || failures.isEmpty else { break }
+                guard !race.asked.contains(index) else { continue }
+                guard !Task.isCancelled else { throw .cancelled }
+                let remaining = (deadline - .now).milliseconds
+                guard remaining >= Self.attemptMillisecondsMin || isFirst else { break }
+                isFirst = false
                 let timeout = max(1, min(options.attemptTimeoutMilliseconds, remaining))
-                switch await attempt(request, index: index, timeoutMilliseconds: timeout) {
-                case .answered(let response):
-                    if first == nil { preferred = index }
-                    return Answer(endpoint: endpoints[index], response: response)
-                case .failed(let failure, let effect):
-                    failures.append(failure)
-                    lastFailures[index] = failure
-                    mayHaveTakenEffect = mayHaveTakenEffect || effect
-                case .unsendable(let error):
-                    throw error
-                }
-                if Task.isCancelled { throw .cancelled }
+                let bytes = try encoded(request, for: endpoints[index])
+                race.begin(index) { await self.attempt(request, bytes, index: index, timeoutMilliseconds: timeout) }
+                if let winner = try await race.wait(milliseconds: shareMilliseconds, for: index) { return winner }
             }
-            let nobodyListens = failures.allSatisfy(\.isConnectFailure)
-            let pause = options.roundPauseMilliseconds + Self.attemptMillisecondsMin
-            let isOver = clock.now + .milliseconds(pause) >= deadline
-            if isOver || (nobodyListens && options.givesUpWhenNobodyListens) {
-                let key = mayHaveTakenEffect ? request.idempotencyKey : nil
-                throw .allEndpointsFailed(lastFailures, mayHaveTakenEffect: key)
-            }
-            try await self.pause()
+            let pause = options.roundPauseMilliseconds
+            let isOver = (deadline - .now).milliseconds <= pause + Self.attemptMillisecondsMin
+            if isOver || (race.nobodyListens && options.givesUpWhenNobodyListens) { break }
+            if let winner = try await race.wait(milliseconds: max(1, pause)) { return winner }
         }
+        while let index = race.asked.first {
+            if let winner = try await race.wait(milliseconds: shareMilliseconds, for: index) { return winner }
+        }
+        let key = race.mayHaveTakenEffect ? request.idempotencyKey : nil
+        throw .allEndpointsFailed(race.failures, mayHaveTakenEffect: key)
+    }
+
+    /// How long an endpoint is waited for alone. All have been asked within the first half of the call's time.
+    nonisolated var shareMilliseconds: Int64 {
+        max(1, min(Self.shareMillisecondsMax, options.callTimeoutMilliseconds / Int64(2 * endpoints.count)))
     }
 
     /// Asks exactly one endpoint, once; any status is an answer.
@@ -102,48 +107,27 @@ public actor MemoryClient {
             return Answer(endpoint: endpoints[index], response: response)
         } catch {
             let key = error.mayHaveTakenEffect ? request.idempotencyKey : nil
-            throw .allEndpointsFailed([failure(at: index, error)], mayHaveTakenEffect: key)
+            throw .allEndpointsFailed([EndpointFailure(error, at: endpoints[index])], mayHaveTakenEffect: key)
         }
     }
 
-    private enum Attempt {
-        case answered(HTTPResponse)
-        case failed(EndpointFailure, mayHaveTakenEffect: Bool)
-        case unsendable(ClientError)
-    }
-
-    private func attempt(_ request: ClientRequest, index: Int, timeoutMilliseconds: Int64) async -> Attempt {
-        let bytes: ByteBuffer
-        do throws(ClientError) {
-            bytes = try encoded(request, for: endpoints[index])
-        } catch {
-            return .unsendable(error)
-        }
+    func attempt(
+        _ request: ClientRequest, _ bytes: ByteBuffer, index: Int, timeoutMilliseconds: Int64, isRepeatable: Bool = true
+    ) async -> Attempt {
         do throws(ExchangeError) {
             let response = try await exchange(
-                bytes, index: index, timeoutMilliseconds: timeoutMilliseconds, isRepeatable: true)
-            guard response.status == 503, !ErrorText.saysCommitted(response) else { return .answered(response) }
-            let reason = "503 \(ErrorText.message(of: response))"
-            let failure = EndpointFailure(endpoint: endpoints[index], reason: reason, isConnectFailure: false)
-            // A 503 is "nothing was written" or "the outcome is unknown"; the node says which.
-            return .failed(failure, mayHaveTakenEffect: ErrorText.saysOutcomeUnknown(response))
+                bytes, index: index, timeoutMilliseconds: timeoutMilliseconds, isRepeatable: isRepeatable)
+            return Attempt(response, to: request, from: endpoints[index])
         } catch {
-            return .failed(failure(at: index, error), mayHaveTakenEffect: error.mayHaveTakenEffect)
+            return Attempt(error, at: endpoints[index])
         }
     }
 
-    private func encoded(_ request: ClientRequest, for endpoint: Endpoint) throws(ClientError) -> ByteBuffer {
+    func encoded(_ request: ClientRequest, for endpoint: Endpoint) throws(ClientError) -> ByteBuffer {
         var request = request
         if let agentID = options.agentID { request.headers.append(ClientRequest.Header("X-Agent-Id", agentID)) }
         if let apiKey = options.apiKey { request.headers.append(ClientRequest.Header("X-API-Key", apiKey)) }
         return try request.encoded(for: endpoint)
-    }
-
-    private func failure(at index: Int, _ error: ExchangeError) -> EndpointFailure {
-        var isConnectFailure = false
-        if case .connectFailed = error { isConnectFailure = true }
-        return EndpointFailure(
-            endpoint: endpoints[index], reason: error.description, isConnectFailure: isConnectFailure)
     }
 
     /// - Parameter isRepeatable: whether the node may get the request twice.
@@ -188,7 +172,9 @@ public actor MemoryClient {
         }
         // While this caller waited another one may have begun to connect: share that.
         if let slot = slots[index] { return (try await opened(slot, index: index), true) }
-        let slot = HTTPConnection.connect(to: endpoints[index], on: eventLoop, limits: options.limits)
+        var limits = options.limits
+        limits.connectTimeoutMilliseconds = min(limits.connectTimeoutMilliseconds, options.callTimeoutMilliseconds)
+        let slot = HTTPConnection.connect(to: endpoints[index], on: eventLoop, limits: limits)
         slots[index] = slot
         return (try await opened(slot, index: index), true)
     }
@@ -201,14 +187,6 @@ public actor MemoryClient {
         } catch {
             if slots[index] === slot { slots[index] = nil }
             throw error as? ExchangeError ?? .connectFailed("\(error)")
-        }
-    }
-
-    private func pause() async throws(ClientError) {
-        do {
-            try await Task.sleep(for: .milliseconds(options.roundPauseMilliseconds))
-        } catch {
-            throw .cancelled
         }
     }
 }

@@ -129,7 +129,7 @@ struct MemoryClientTests {
     @Test func `plain-text and empty refusals keep their meaning`() async throws {
         let node = try ScriptedNode { request in
             request.target.contains("plain")
-                ? .raw("HTTP/1.1 415 U\r\nContent-Length: 8\r\n\r\nExpected") : .json(405, "")
+                ? .raw("HTTP/1.1 415 U\r\n\(ScriptedNode.vary)\r\nContent-Length: 8\r\n\r\nExpected") : .json(405, "")
         }
         defer { node.stop() }
         let client = client([node.endpoint])

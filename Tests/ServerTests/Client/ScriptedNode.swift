@@ -25,6 +25,9 @@ final class ScriptedNode: Sendable {
         case silence
     }
 
+    /// Clients know the answers of a node by this line.
+    static let vary = "vary: origin, access-control-request-method, access-control-request-headers"
+
     let endpoint: Endpoint
     private let listener: Int32
     private let handler: @Sendable (Request) -> Reply
@@ -103,7 +106,7 @@ final class ScriptedNode: Sendable {
             state.withLock { $0.requests.append(request) }
             switch handler(request) {
             case .json(let status, let body, let headers):
-                let lines = headers.map { $0 + "\r\n" }.joined()
+                let lines = (headers + [ScriptedNode.vary]).map { $0 + "\r\n" }.joined()
                 ScriptedNode.write(
                     descriptor,
                     "HTTP/1.1 \(status) X\r\ncontent-type: application/json\r\n\(lines)"

@@ -1,0 +1,67 @@
+/// The attempts of one call that are under way, and what those that failed have shown.
+///
+/// An attempt that has had its share of the time is not given up, because its node may only be slow. The next one runs
+/// beside it and the first answer wins. The others end by their own timeouts.
+import NIOCore
+
+struct AttemptRace: Sendable {
+    typealias Winner = (index: Int, response: HTTPResponse)
+
+    private enum Event: Sendable {
+        case ended(index: Int, Attempt)
+        case alarm(number: Int)
+    }
+
+    /// The indexes of the endpoints whose answers are outstanding.
+    private(set) var asked: Set<Int> = []
+    /// The last failure of each endpoint.
+    private(set) var failures: [EndpointFailure]
+    private(set) var mayHaveTakenEffect = false
+    private var lasting: [Bool]
+    private var waits = 0
+    private let eventLoop: any EventLoop
+    private let events = AsyncStream.makeStream(of: Event.self)
+
+    init(endpoints: [Endpoint], eventLoop: any EventLoop) {
+        self.eventLoop = eventLoop
+        lasting = Array(repeating: false, count: endpoints.count)
+        failures = endpoints.map {
+            EndpointFailure(endpoint: $0, reason: "not asked, the time was up", isConnectFailure: false)
+        }
+    }
+
+    /// Whether no node listens at any of the endpoints.
+    var nobodyListens: Bool { asked.isEmpty && !lasting.contains(false) }
+
+    mutating func begin(_ index: Int, _ attempt: @escaping @Sendable () async -> Attempt) {
+        asked.insert(index)
+        let continuation = events.continuation
+        Task { continuation.yield(.ended(index: index, await attempt())) }
+    }
+
+    /// Waits for an answer of any endpoint.
+    /// - Returns: nil when the time has passed first, or the attempt at `awaited` has failed.
+    mutating func wait(milliseconds: Int64, for awaited: Int? = nil) async throws(ClientError) -> Winner? {
+        waits += 1
+        let (number, continuation) = (waits, events.continuation)
+        let alarm = eventLoop.scheduleTask(in: .milliseconds(milliseconds)) {
+            _ = continuation.yield(.alarm(number: number))
+        }
+        defer { alarm.cancel() }
+        for await event in events.stream {
+            switch event {
+            case .alarm(let rung):
+                if rung == number { return nil }
+            case .ended(let index, .answered(let response)):
+                return (index, response)
+            case .ended(let index, .failed(let failure, let effect, let isLasting)):
+                asked.remove(index)
+                failures[index] = failure
+                lasting[index] = isLasting
+                mayHaveTakenEffect = mayHaveTakenEffect || effect
+                if index == awaited { return nil }
+            }
+        }
+        throw .cancelled
+    }
+}
