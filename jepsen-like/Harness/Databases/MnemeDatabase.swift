@@ -47,11 +47,11 @@ public final class MnemeDatabase: Database {
     public let proxy: FaultProxy?
     public let options: Options
     /// Of this run alone: a port may have belonged to a node of another cluster a moment ago, whose peers still dial it.
-    private let clusterName = "chaos-\(UInt64.random(in: .min ... .max))"
+    let clusterName = "chaos-\(UInt64.random(in: .min ... .max))"
     private let guardian: Guardian
     private let httpPorts: [Int]
     /// Where the nodes really listen for each other.
-    private let raftPorts: [Int]
+    let raftPorts: [Int]
     /// Where the others think they do.
     private let proxyPorts: [Int]
     private let connections: [NodeConnection]

@@ -26,6 +26,7 @@ public final class NodeProcess: Sendable {
         /// What the present child was sent, so that dying of it is no crash.
         var signals: Set<Int32> = []
         var unexpectedEnds: [String] = []
+        var nextOutputPath: String?
     }
 
     public let name: String
@@ -52,12 +53,16 @@ public final class NodeProcess: Sendable {
         return state.withLock { $0.unexpectedEnds }
     }
 
+    /// The next process, and only that one, writes there instead of to the log.
+    func divertNextOutput(to path: String) { state.withLock { $0.nextOutputPath = path } }
+
     public func start(_ launch: Launch) throws(HarnessError) {
         guard !isRunning else { return }
         noteEnd()
+        let outputPath = state.withLock { $0.nextOutputPath.take() } ?? logPath
         let child = try operating { () throws(ToolError) in
             try ChildProcess(
-                executable: launch.executable, arguments: launch.arguments, outputPath: logPath,
+                executable: launch.executable, arguments: launch.arguments, outputPath: outputPath,
                 environment: launch.environment)
         }
         state.withLock { state in
