@@ -74,6 +74,7 @@ public enum Nemeses {
         ClockNemesis(isOfLeader: true), LastCopiesNemesis(),
         LastCopiesNemesis(.stall), LastCopiesNemesis(.syncError), LastCopiesNemesis(.full),
         LastCopiesNemesis(.damage), LastCopiesNemesis(.newFile),
+        StrangerNemesis(), SilentLogNemesis(),
     ]
 
     /// Those that the preload libraries are for. `install-cut` can do without them, and cuts no power then.
@@ -86,7 +87,7 @@ public enum Nemeses {
     /// Those that cannot be done between network namespaces.
     public static func needsProxy(_ name: String) -> Bool { proxied.contains(name) || name.hasPrefix("last-copies") }
     private static let proxied: Set<String> = [
-        "slow", "late-cut", "stale-leader", "lame-handover", "cut-election", "install-cut", "install",
+        "slow", "late-cut", "stale-leader", "lame-handover", "cut-election", "install-cut", "install", "stranger",
     ]
 
     public static func named(_ name: String) throws(HarnessError) -> any Nemesis {

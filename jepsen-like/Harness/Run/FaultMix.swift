@@ -10,6 +10,7 @@ public struct FaultMix: Sendable {
     public static let all = [
         FaultMix(name: "calm", faults: []),
         FaultMix(name: "processes", faults: ["kill", "pause", "stop"]),
+        FaultMix(name: "neighbours", faults: ["stranger", "silent-log", "transfer"]),
         FaultMix(name: "network", faults: ["partition", "slow", "transfer"]),
         FaultMix(name: "late", faults: ["late-cut", "stale-leader", "lame-handover"]),
         FaultMix(name: "disks", faults: ["power", "sync-error", "disk-full", "disk-stall"]),

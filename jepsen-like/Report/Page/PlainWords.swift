@@ -19,6 +19,9 @@ struct FaultWords {
         "stop": FaultWords("nodes were stopped", "Nodes were asked to end, as for an upgrade, and were started again."),
         "pause": FaultWords(
             "nodes were frozen", "Nodes stood still, and went on without knowing that time had passed."),
+        "stranger": FaultWords(
+            "another cluster came close", "A cluster of the same name took the port of a node and dialled another."),
+        "silent-log": FaultWords("nobody read a log", "A node ran with its output on a full pipe."),
         "partition": FaultWords("the network was cut", "Some nodes could not reach others, although all were running."),
         "slow": FaultWords(
             "the network was made unreliable",
