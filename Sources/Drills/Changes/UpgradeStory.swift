@@ -25,7 +25,7 @@ struct UpgradeStory: Sendable {
         while let some = left.min() {
             let leader = try await stage.place(leading: true)
             let next = left.contains(leader) ? leader : some
-            ended(try await restart(next, on: after, "comes back with the new build"))
+            ended(try await restart(next, on: after, "comes back with the new build", isLast: left.count == 1))
             left.remove(next)
         }
         ended(
@@ -38,14 +38,17 @@ struct UpgradeStory: Sendable {
     }
 
     private func restart(
-        _ place: Int, on executable: String, _ what: String
+        _ place: Int, on executable: String, _ what: String, isLast: Bool = false
     ) async throws(ToolError) -> ChangeDrillReport.Step {
         let id = stage.id(place)
         return try await stage.step("node \(id) \(what)") { () throws(ToolError) in
             // Nobody is sent to a node that is about to stop; whoever is there already is sent on.
             stage.nodes.remove(place)
             try await stage.cluster.stop(place, within: Self.exitLimit)
+            let watch = isLast ? IdentityWatch(stage: stage, returning: place) : nil
+            try await watch?.prepare()
             try stage.cluster.start(place, executable: executable)
+            try await watch?.run()
             let cluster = stage.cluster
             _ = try await ClusterWatcher(endpoints: cluster.endpoints).wait(
                 for: "node \(id) caught up", within: Self.catchUpLimit, abort: { cluster.deaths().first },

@@ -11,7 +11,7 @@ public struct Scenario: Sendable {
     /// False where the story takes away what was on disks, which the usual judges rightly do not forgive.
     var isJudged = true
 
-    public static let all: [Scenario] = leadership + leases + flow + storage + copies
+    public static let all: [Scenario] = leadership + leases + flow + storage + copies + neighbours
 
     /// - Parameter trace: told of what happens.
     public func run(seed: UInt64, trace: ((String) -> Void)? = nil) -> RunOutcome {
