@@ -11,7 +11,8 @@ extension MemoryClient {
         for index in endpoints.indices {
             let answer: ClusterMembers
             do throws(ClientError) {
-                answer = try clusterMembers(try await sendOnce(request, to: index, timeoutMilliseconds: shareMilliseconds))
+                answer = try clusterMembers(
+                    try await sendOnce(request, to: index, timeoutMilliseconds: shareMilliseconds))
             } catch {
                 // The list is known already; only the figures of the leader would have been added.
                 continue

@@ -44,7 +44,8 @@ extension MemoryClient {
         let (ends, end) = AsyncStream.makeStream(of: Attempt.self)
         Task {
             end.yield(
-                await attempt(request, bytes, index: index, timeoutMilliseconds: timeoutMilliseconds, isRepeatable: false))
+                await attempt(
+                    request, bytes, index: index, timeoutMilliseconds: timeoutMilliseconds, isRepeatable: false))
         }
         // It needs a connection of its own, or its questions would wait behind the change.
         var patient = options

@@ -50,7 +50,9 @@ public struct ClusterJoin: Sendable {
     ///   cluster has taken the new node in already.
     /// - Parameter formerAddress: where the directory says that `old` was. Every cluster has a node 1, so without this
     ///   check a mistyped endpoint would replace a healthy voter of a neighbour.
-    public func askForPlace(of old: UInt64?, at address: String, formerAddress: String? = nil) async throws(ToolError) -> Ticket {
+    public func askForPlace(
+        of old: UInt64?, at address: String, formerAddress: String? = nil
+    ) async throws(ToolError) -> Ticket {
         let known: ClusterMembers
         do throws(ClientError) { known = try await client.members() } catch {
             throw ToolError("see the members", error)

@@ -13,7 +13,8 @@ struct IdentityWatch: Sendable {
     let returning: Int
 
     private var write: ClientRequest {
-        ClientRequest(method: "PUT", target: Self.target, body: Array("1".utf8), idempotencyKey: IdempotencyKey.random())
+        ClientRequest(
+            method: "PUT", target: Self.target, body: Array("1".utf8), idempotencyKey: IdempotencyKey.random())
     }
 
     /// Waits until the others have got over the stop of the node, which may have led.

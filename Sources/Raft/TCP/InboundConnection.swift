@@ -149,7 +149,10 @@ final class InboundConnection: ChannelInboundHandler {
         write(.welcome(welcome), context: context, promise: nil)
     }
 
-    private func refuse(_ reason: HandshakeRefusal.Reason, proof: RefusalProof? = nil, context: ChannelHandlerContext, because words: String) {
+    private func refuse(
+        _ reason: HandshakeRefusal.Reason, proof: RefusalProof? = nil, context: ChannelHandlerContext,
+        because words: String
+    ) {
         phase = .closing
         core.complain("refused a connection", of: context.channel, reason: words)
         let version = core.options.protocolVersions.upperBound

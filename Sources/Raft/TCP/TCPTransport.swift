@@ -40,7 +40,8 @@ public final class TCPTransport: Transport {
     ///   - eventLoop: the core's loop; all channels live on it and messages are delivered on it.
     public init(
         nodeID: NodeID, clusterID: [UInt8], incarnation: UInt64 = 0, advertised: PeerAddress? = nil,
-        committed: Configuration = .none, joinedIdentity: UInt64 = 0, peers: [NodeID: PeerAddress], runs: PeerRuns? = nil,
+        committed: Configuration = .none, joinedIdentity: UInt64 = 0, peers: [NodeID: PeerAddress],
+        runs: PeerRuns? = nil,
         eventLoop: any EventLoop, options: TCPOptions = TCPOptions(), logger: Logger
     ) {
         self.nodeID = nodeID
@@ -48,7 +49,9 @@ public final class TCPTransport: Transport {
         self.options = options
         core = NIOLoopBoundBox.makeBoxSendingValue(
             TransportCore(
-                admission: PeerAdmission(nodeID: nodeID, clusterID: clusterID, incarnation: incarnation, configuration: committed, joinedIdentity: joinedIdentity),
+                admission: PeerAdmission(
+                    nodeID: nodeID, clusterID: clusterID, incarnation: incarnation, configuration: committed,
+                    joinedIdentity: joinedIdentity),
                 advertised: advertised, peers: peers, runs: runs,
                 eventLoop: eventLoop, options: options, logger: logger),
             eventLoop: eventLoop)

@@ -261,7 +261,7 @@ final class MemoryCluster: MemoryService {
             return "node \(facts.nodeID) has not heard from the leader of its cluster yet; it was started to join one"
         }
         // Until the log names the directories of a majority, an election needs every vote.
-        guard configuration.hasQuorum({ configuration.member($0)?.incarnation != 0 }) else {
+        guard configuration.hasQuorum(of: { configuration.member($0)?.incarnation != 0 }) else {
             let founders = configuration.members.map { "\($0.id.rawValue)=\($0.address)" }.joined(separator: ", ")
             return "no leader is known yet: a new cluster starts once all its founders run and reach each other, "
                 + "a majority is not enough. The founders are \(founders)"

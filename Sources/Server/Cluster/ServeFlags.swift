@@ -123,7 +123,8 @@ public struct ServeFlags: Sendable {
     /// What a node writes down that a cluster has just taken in.
     /// - Parameter seeds: members of that cluster with the addresses of their Raft listeners.
     public func joined(
-        nodeID: UInt64, clusterName name: String, identity: UInt64 = 0, address: String, seeds: [(id: UInt64, address: String)]
+        nodeID: UInt64, clusterName name: String, identity: UInt64 = 0, address: String,
+        seeds: [(id: UInt64, address: String)]
     ) throws(ServeConfiguration.Problem) -> Founding {
         guard clusterName == nil || clusterName == name else {
             throw Problem("--join leads to cluster '\(name)', but --cluster-id says '\(clusterName ?? "")'")

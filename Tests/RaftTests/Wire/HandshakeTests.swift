@@ -8,7 +8,7 @@ struct HandshakeTests {
     static let cluster = [UInt8](1...16)
     static let hello = Hello(
         clusterID: cluster, from: NodeID(1), to: NodeID(2), incarnation: 77, address: "host.example:7001",
-        run: RunMark(number: 5, mark: 6))
+        run: RunMark(number: 5, mark: 6), claim: ClusterClaim(identity: 8, knownIncarnation: 9))
 
     static func decode(_ bytes: [UInt8]) throws -> ControlFrame {
         try bytes.withUnsafeBytes { try ControlFrame.decode($0) }
@@ -25,6 +25,9 @@ struct HandshakeTests {
             .welcome(
                 Welcome(from: NodeID(2), knownRuns: [RunMark(number: .max, mark: 1), RunMark(number: 2, mark: 3)])),
         ]
+        let proof = RefusalProof(incarnation: 3, claim: HandshakeTests.hello.claim)
+        frames.append(.refusal(HandshakeRefusal(reason: .removed, from: NodeID(7)), proof: proof))
+        frames.append(.welcome(Welcome(from: NodeID(2), claim: proof.claim)))
         for reason in HandshakeRefusal.Reason.allCases {
             frames.append(.refusal(HandshakeRefusal(reason: reason, from: NodeID(7), protocolVersion: 300)))
         }
@@ -61,7 +64,7 @@ struct HandshakeTests {
         var bytes = ControlFrame.hello(HandshakeTests.hello).encode()
         bytes[9] = 1
         for length in 11...bytes.count {
-            #expect(throws: WireError.protocolVersion(theirs: 1, ours: 4)) {
+            #expect(throws: WireError.protocolVersion(theirs: 1, ours: 5)) {
                 try HandshakeTests.decode(Array(bytes[..<length]) + [1, 2, 3])
             }
         }
@@ -70,10 +73,12 @@ struct HandshakeTests {
     @Test("the bytes of a hello are those of the documented format")
     func knownBytes() {
         let zeros = [UInt8](repeating: 0, count: 7)
-        let head: [UInt8] = [0xF0] + Array("MnemRaft".utf8) + [4, 0, 3, 0] + HandshakeTests.cluster
+        let head: [UInt8] = [0xF0] + Array("MnemRaft".utf8) + [5, 0, 3, 0] + HandshakeTests.cluster
         let tail: [UInt8] = [1] + zeros + [2] + zeros + [77] + zeros + [17, 0] + Array("host.example:7001".utf8)
         let run = [5] + zeros + [6] + zeros
-        #expect(ControlFrame.hello(HandshakeTests.hello).encode() == head + tail + run)
+        let claim: [UInt8] = [8, 0, 0, 0, 0, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 0]
+        let expected: [UInt8] = head + tail + run + claim
+        #expect(ControlFrame.hello(HandshakeTests.hello).encode() == expected)
     }
 
     @Test("who speaks nothing newer than version 3 neither tells of runs nor is told")
@@ -81,6 +86,7 @@ struct HandshakeTests {
         var older = HandshakeTests.hello
         older.versions = 2...3
         older.run = .none
+        older.claim = .none
         let bytes = ControlFrame.hello(older).encode()
         #expect(bytes.count == 55 + 17)
         #expect(try HandshakeTests.decode(bytes) == .hello(older))
@@ -108,20 +114,20 @@ struct HandshakeTests {
         #expect(later.commonVersion(9...12) == 9)
         #expect(later.commonVersion(10...12) == nil)
         later.versions = 3...9
-        #expect(later.commonVersion(Hello.protocolVersions) == 4)
-        later.versions = 5...9
+        #expect(later.commonVersion(Hello.protocolVersions) == 5)
+        later.versions = 6...9
         #expect(later.commonVersion(Hello.protocolVersions) == nil)
     }
 
     @Test("versions that go backwards, addresses that are too long or no text are errors that name the field")
     func badFields() {
         var bytes = ControlFrame.hello(HandshakeTests.hello).encode()
-        bytes[11] = 5
-        #expect(throws: WireError.invalidValue(field: "hello.protocolVersionMin", value: 5)) {
+        bytes[11] = 6
+        #expect(throws: WireError.invalidValue(field: "hello.protocolVersionMin", value: 6)) {
             try HandshakeTests.decode(bytes)
         }
         bytes = ControlFrame.hello(HandshakeTests.hello).encode()
-        bytes[bytes.count - 17] = 0xFF
+        bytes[bytes.count - 33] = 0xFF
         #expect(throws: WireError.invalidValue(field: "hello.address", value: 17)) { try HandshakeTests.decode(bytes) }
         bytes = ControlFrame.hello(HandshakeTests.hello).encode()
         bytes.replaceSubrange(53..<55, with: [0x2D, 1])

@@ -196,9 +196,9 @@ struct PeerMembershipTests {
         let host = try await WireNode(1, peers: [:])
         let newer = try await WireNode(2, peers: [1: host.port], options: later)
         try await newer.event(.connected(NodeID(1)))
-        #expect(try await newer.transport.statistics.first?.protocolVersion == 4)
+        #expect(try await newer.transport.statistics.first?.protocolVersion == 5)
         await newer.transport.stop()
-        later.protocolVersions = 5...6
+        later.protocolVersions = 6...7
         let tooNew = try await WireNode(3, peers: [1: host.port], options: later)
         try await tooNew.event(.refused(NodeID(1), HandshakeRefusal(reason: .otherVersion, from: NodeID(1))))
         await tooNew.transport.stop()

@@ -29,7 +29,9 @@ import Testing
     func `a write that a proxy answers for is an unknown outcome with its key`(status: Int) async throws {
         let proxy = try ScriptedNode { _ in Self.foreign(status) }
         defer { proxy.stop() }
-        let error = await #expect(throws: ClientError.self) { try await client([proxy], milliseconds: 300).store(write) }
+        let error = await #expect(throws: ClientError.self) {
+            try await client([proxy], milliseconds: 300).store(write)
+        }
         let text = error?.description ?? ""
         #expect(text.contains("may or may not have taken effect") && text.contains("key-1"))
         #expect(text.contains("\(proxy.endpoint)") && !text.contains("<html>"))

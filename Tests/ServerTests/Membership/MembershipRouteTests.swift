@@ -70,7 +70,7 @@ struct MembershipRouteTests {
         #expect(response.status == 200)
         #expect(
             response.text
-                == #"{"cluster_id":"test","feature_level":1,"joint":true,"leader_id":1,"members":["#
+                == #"{"cluster_id":"test","cluster_identity":null,"feature_level":1,"joint":true,"leader_id":1,"members":["#
                 + #"{"address":"10.0.0.1:1","id":1,"incarnation":"0000000000000abc","lag_entries":1,"last_contact_ms":30,"#
                 + #""match_index":7,"priority":100,"role":"voter"},"#
                 + #"{"address":"10.0.0.4:1","id":4,"incarnation":null,"lag_entries":null,"last_contact_ms":null,"#

@@ -48,7 +48,8 @@ public struct StrangerNemesis: Nemesis {
 
     private static func add(_ address: String, throughPort port: Int) async -> Bool {
         let client = MemoryClient(
-            endpoints: [Endpoint(host: "127.0.0.1", port: port)], options: ClientOptions(givesUpWhenNobodyListens: false))
+            endpoints: [Endpoint(host: "127.0.0.1", port: port)],
+            options: ClientOptions(givesUpWhenNobodyListens: false))
         let member = NewMember(id: 1_000_000, address: address, isLearner: true)
         // A strike in which this fails has no evidence.
         return (try? await client.addMember(member, waitMilliseconds: 0)) != nil

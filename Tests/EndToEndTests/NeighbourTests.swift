@@ -1,0 +1,92 @@
+/// Real clusters under the default name that meet by mistake, and addresses that are not where a node listens.
+import Client
+import ClusterTools
+import Foundation
+import Testing
+
+@Suite(.serialized) struct NeighbourTests {
+    @Test func `adding a node of another cluster ends nobody, also after a restart`() async throws {
+        try await Yard.run { yard in
+            var ours = try yard.serve(0, "--peer 1=\(yard.raft(0))")
+            // To this one, node 1 was removed.
+            let theirs = try yard.serve(1, "--node-id 2 --peer 2=\(yard.raft(1))")
+            for node in 0...1 { try await yard.store(through: node) }
+            _ = try await yard.client(0).addMember(NewMember(address: yard.raft(1)), waitMilliseconds: 0)
+            let identity = try await yard.client(0).members().identity
+            for _ in 0..<2 {
+                try await yard.until("a refusal") { ours.text.contains("refused") }
+                try #require(ours.text.contains("of another cluster"), "\(ours.text)")
+                try await yard.store(through: 0)
+                ours.child.send(SIGTERM)
+                #expect(await ours.ended() == .code(0))
+                ours = try yard.serve(0)
+            }
+            #expect(try await yard.client(0).members().identity == identity)
+            #expect(try await yard.client(1).members().identity != identity)
+            #expect(identity != nil && theirs.child.exit == nil)
+        }
+    }
+
+    @Test func `a node that joins on a port that another cluster dials goes to the one it asked`() async throws {
+        try await Yard.run { yard in
+            let other = try yard.serve(0, "--peer 1=\(yard.raft(0))")
+            try yard.serve(1, "--peer 1=\(yard.raft(1))")
+            for node in 0...1 { try await yard.store(through: node) }
+            _ = try await yard.client(0).addMember(NewMember(address: yard.raft(2)), waitMilliseconds: 0)
+            try yard.serve(2, "--join \(yard.http(1)) --raft-port \(yard.raftPort(2))")
+            try await yard.until("the other is refused") { other.text.contains("refused: ") }
+            try await yard.store(through: 2)
+            let identity = try #require(try await yard.client(1).members().identity)
+            #expect(try await yard.client(2).members().identity == identity)
+            #expect(try await yard.client(0).members().member(2)?.incarnation == nil)
+
+            other.child.send(SIGTERM)
+            #expect(await other.ended() == .code(0))
+            let recovery = try yard.mneme("recover --data-dir n0 --from-peers \(yard.http(1))")
+            #expect(await recovery.ended() == .code(1))
+            #expect(recovery.text.contains("may be another cluster"))
+        }
+    }
+
+    @Test func `a cluster that waits for a founder says that it needs all of them`() async throws {
+        try await Yard.run { yard in
+            let node = try yard.serve(0, (0..<3).map { "--peer \($0 + 1)=\(yard.raft($0))" }.joined(separator: " "))
+            try await yard.until("it is ready") { node.text.contains("ready") }
+            let body = Array(#"{"title":"t","content":"c"}"#.utf8)
+            let request = ClientRequest(method: "POST", target: "/api/v1/memories", body: body)
+            let text = try await yard.client(0).sendOnce(request, to: 0).response.bodyText
+            #expect(text.contains("all its founders") && text.contains(yard.raft(2)), "\(text)")
+        }
+    }
+
+    /// The node is alone, so nobody dials what it advertises.
+    @Test func `where a node listens is not what it advertises`() async throws {
+        try await Yard.run { yard in
+            let lines: [String] = [
+                "", "--advertise 127.0.0.2:\(yard.raftPort(1))", "--advertise 192.0.2.1:\(yard.raftPort(0))",
+                "--raft-host 127.0.0.1",
+            ]
+            for words in lines {
+                let node = try yard.serve(0, "--raft-port \(yard.raftPort(0)) \(words)")
+                try await yard.until("it is ready") { node.text.contains("ready") || node.child.exit != nil }
+                #expect(node.text.contains("(raft \(yard.raft(0)))"), "\(words): \(node.text)")
+                node.child.send(SIGTERM)
+                #expect(await node.ended() == .code(0))
+            }
+        }
+    }
+
+    private static var hasIPv6: Bool {
+        CommandCapture.output(of: "grep", ["-q", " lo$", "/proc/net/if_inet6"], bytesMax: 1) != nil
+    }
+
+    @Test(.enabled(if: hasIPv6)) func `an IPv6 address is printed as clients take it`() async throws {
+        try await Yard.run { yard in
+            let node = try yard.serve(0, "--host ::1 --raft-port \(yard.raftPort(0))")
+            try await yard.until("it is ready") { node.text.contains("ready") }
+            let url = "http://[::1]:\(yard.port(0))"
+            #expect(node.text.contains("ready: \(url) (raft [::1]:\(yard.raftPort(0)))"))
+            #expect(try await yard.mneme("list --endpoints '\(url)'").ended() == .code(0))
+        }
+    }
+}

@@ -1,0 +1,87 @@
+/// Clusters of one name are told apart at every stage of their lives, and the nodes of one cluster never are.
+
+import Raft
+import Simulator
+import Testing
+
+@Suite struct ClusterIdentityTests {
+    /// The directories of cluster 100 are 101, 102 and so on.
+    private func node(
+        _ id: UInt64, of cluster: UInt64, members: [UInt64] = [1, 2, 3], isBound: Bool = true, hasIdentity: Bool = true
+    ) -> PeerAdmission {
+        let all: [Member] = members.map { Member(id: NodeID($0), incarnation: isBound ? cluster + $0 : 0) }
+        let identity: UInt64 = hasIdentity && isBound ? cluster : 0
+        return PeerAdmission(
+            nodeID: NodeID(id), clusterID: WireNode.cluster, incarnation: cluster + id,
+            configuration: all.isEmpty ? .none : Configuration(members: all, voters: all.map(\.id), identity: identity),
+            joinedIdentity: all.isEmpty ? identity : 0)
+    }
+
+    private enum Outcome { case connected, refused, dismissed }
+
+    private func dial(_ from: PeerAdmission, _ to: PeerAdmission) -> Outcome {
+        let hello = Hello(
+            clusterID: from.clusterID, from: from.nodeID, to: to.nodeID, incarnation: from.incarnation,
+            claim: from.claim(to: to.nodeID))
+        if let reason = to.refusal(of: hello) {
+            let refusal = HandshakeRefusal(reason: reason, from: to.nodeID)
+            return from.isDismissed(by: refusal, proof: to.proof(to: from.nodeID)) ? .dismissed : .refused
+        }
+        let welcome = Welcome(from: to.nodeID, incarnation: to.incarnation, claim: to.claim(to: from.nodeID))
+        return from.refusal(of: welcome) == nil ? .connected : .refused
+    }
+
+    @Test(arguments: [true, false], [true, false])
+    func `members of two clusters neither connect nor end each other`(ours: Bool, theirs: Bool) {
+        let lists: [[UInt64]] = [[1], [1, 2, 3], [2, 3, 4], [4], [7, 8, 9]]
+        let all = { (cluster: UInt64, has: Bool) -> [PeerAdmission] in
+            lists.flatMap { list in list.map { node($0, of: cluster, members: list, hasIdentity: has) } }
+        }
+        for from in all(100, ours) {
+            for to in all(200, theirs) { #expect(dial(from, to) == .refused) }
+        }
+    }
+
+    @Test func `an empty directory that joins or founds another cluster is not taken over`() {
+        #expect(dial(node(1, of: 100), node(4, of: 200, members: [])) == .refused)
+        #expect(dial(node(4, of: 200, members: []), node(1, of: 100, members: [1, 5])) == .refused)
+        #expect(dial(node(1, of: 100), node(4, of: 200, members: [1, 4], isBound: false)) == .refused)
+    }
+
+    @Test(arguments: [true, false])
+    func `nodes of one cluster connect however far behind one is`(hasIdentity: Bool) {
+        let leader = node(4, of: 100, members: [1, 2, 4], hasIdentity: hasIdentity)
+        for behind in [node(1, of: 100, hasIdentity: false), node(1, of: 100, isBound: false)] {
+            #expect(dial(leader, behind) == .connected && dial(behind, leader) == .connected)
+        }
+    }
+
+    @Test(arguments: [true, false])
+    func `a removed or wiped node still ends on the word of its own cluster`(hasIdentity: Bool) {
+        #expect(dial(node(2, of: 100, hasIdentity: hasIdentity), node(1, of: 100, members: [1, 3])) == .dismissed)
+        #expect(dial(node(2, of: 900, isBound: false), node(1, of: 100, hasIdentity: hasIdentity)) == .dismissed)
+    }
+
+    @Test func `a neighbour of an earlier build is neither believed nor told anything final`() {
+        let member = node(1, of: 100)
+        #expect(!member.isDismissed(by: HandshakeRefusal(reason: .removed, from: NodeID(2)), proof: nil))
+        for id: UInt64 in [2, 9] {
+            let hello = Hello(
+                clusterID: WireNode.cluster, from: NodeID(id), to: NodeID(1), incarnation: 7, versions: 2...3)
+            #expect(member.refusal(of: hello) == .otherVersion)
+        }
+    }
+
+    @Test func `the identity survives every change, and a configuration without one keeps its bytes`() throws {
+        let changed = try node(1, of: 100).configuration.applying(MembershipChange(remove: [NodeID(1)]))
+            .leavingJoint().refining(incarnations: [], featureLevel: 9)
+        #expect(try Configuration.decode(changed.encode()).identity == 100)
+        #expect(node(1, of: 100, hasIdentity: false).configuration.encode().first == 2)
+    }
+
+    @Test(arguments: ["neighbours", "early-neighbours"])
+    func `simulated neighbours leave each other alone through crashes`(name: String) throws {
+        let scenario = try #require(Scenario.all.first { $0.name == name })
+        #expect(scenario.run(seed: 1).findings.first == nil)
+    }
+}
