@@ -5,12 +5,22 @@ import Foundation
 import Testing
 
 @Suite(.serialized) struct NeighbourTests {
+    /// The identity comes with the first rise of the feature level, which a member that never answers would hold up.
+    private func identified(_ yard: Yard) async throws {
+        for node in 0...1 {
+            try await yard.until("the feature level has risen") {
+                try await yard.client(node).members().document["feature_level"]?.integerValue != 0
+            }
+        }
+    }
+
     @Test func `adding a node of another cluster ends nobody, also after a restart`() async throws {
         try await Yard.run { yard in
             var ours = try yard.serve(0, "--peer 1=\(yard.raft(0))")
             // To this one, node 1 was removed.
             let theirs = try yard.serve(1, "--node-id 2 --peer 2=\(yard.raft(1))")
             for node in 0...1 { try await yard.store(through: node) }
+            try await identified(yard)
             _ = try await yard.client(0).addMember(NewMember(address: yard.raft(1)), waitMilliseconds: 0)
             let identity = try await yard.client(0).members().identity
             for _ in 0..<2 {
@@ -32,6 +42,7 @@ import Testing
             let other = try yard.serve(0, "--peer 1=\(yard.raft(0))")
             try yard.serve(1, "--peer 1=\(yard.raft(1))")
             for node in 0...1 { try await yard.store(through: node) }
+            try await identified(yard)
             _ = try await yard.client(0).addMember(NewMember(address: yard.raft(2)), waitMilliseconds: 0)
             try yard.serve(2, "--join \(yard.http(1)) --raft-port \(yard.raftPort(2))")
             try await yard.until("the other is refused") { other.text.contains("refused: ") }

@@ -25,9 +25,11 @@ final class Yard {
     static func run(_ body: (Yard) async throws -> Void) async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-yard")
         let yard = try Yard(path: directory.path)
-        do { try await body(yard) } catch { Issue.record(error) }
+        var failure: (any Error)?
+        do { try await body(yard) } catch { failure = error }
         for child in yard.children where child.send(SIGKILL) { _ = await child.exited(within: .seconds(10)) }
         try directory.remove()
+        if let failure { throw failure }
     }
 
     func port(_ node: Int) -> Int { ports[node] }
