@@ -61,21 +61,3 @@ extension APIResponse {
 extension Stamped {
     func answer(_ status: Int, _ body: JSONValue) -> APIResponse { APIResponse(status, body, at: stamp) }
 }
-
-extension JSONValue {
-    static func count(_ value: Int) -> JSONValue { .integer(Int64(value)) }
-    static func strings(_ values: [String]) -> JSONValue { .array(values.map { .string($0) }) }
-    static func nullable(_ value: String?) -> JSONValue { value.map { .string($0) } ?? .null }
-
-    /// nil becomes null.
-    static func number(_ value: UInt64?) -> JSONValue {
-        value.map { value in Int64(exactly: value).map { .integer($0) } ?? .unsigned(value) } ?? .null
-    }
-
-    /// This object with one more member, unless that is nil.
-    consuming func adding(_ key: String, _ value: JSONValue?) -> JSONValue {
-        guard let value, var object = objectValue else { return self }
-        object[key] = value
-        return .object(object)
-    }
-}

@@ -69,13 +69,3 @@ enum ApprovalRoutes {
             200, ["decided_by": .string(result.value), "id": .string(call.parameter), "rejected": true])
     }
 }
-
-extension AgentRegistration {
-    var json: JSONValue {
-        [
-            "agent_id": .string(agentID), "agent_type": .string(agentType),
-            "capabilities": .array(capabilities.map { .string($0) }), "last_seen_at": .string(lastSeenAt),
-            "registered_at": .string(registeredAt),
-        ]
-    }
-}

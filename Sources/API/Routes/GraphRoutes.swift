@@ -143,23 +143,3 @@ extension JSONWriter {
         endObject()
     }
 }
-
-extension GraphStep {
-    var pathText: String { path.joined(separator: "->") }
-
-    private var object: JSONObject {
-        JSONObject([
-            ("observed_by", .nullable(observedBy)), ("relation", .string(relation)),
-            ("target_id", .string(targetID)), ("target_namespace", .string(targetNamespace)),
-            ("title", .string(title)), ("valid_from", .nullable(validFrom)),
-            ("valid_until", .nullable(validUntil)),
-        ])
-    }
-    var eventJSON: JSONValue { .object(object) }
-    var stepJSON: JSONValue {
-        var step = object
-        step["depth"] = .integer(Int64(depth))
-        step["path"] = .string(pathText)
-        return .object(step)
-    }
-}

@@ -1,4 +1,5 @@
 /// Health, capabilities, statistics and metrics, as v0.6.3 shows them.
+import Forms
 import HTTP
 import JSON
 import Operations
@@ -11,7 +12,6 @@ enum InfoRoutes {
         Route("GET", "/api/v1/capabilities", .open, capabilities),
         Route("GET", "/api/v1/stats", .read, stats),
     ]
-    private static let compatibleVersion = "0.6.3"
 
     private static func health(_ call: RouteCall) async throws -> APIResponse {
         let isHealthy = await call.operations.isHealthy(call.caller)
@@ -20,7 +20,7 @@ enum InfoRoutes {
             [
                 "embedder_ready": .bool(call.operations.vectorModel != nil),
                 "federation_enabled": .bool(call.operations.peers != nil),
-                "service": "ai-memory", "status": isHealthy ? "ok" : "error", "version": .string(compatibleVersion),
+                "service": "ai-memory", "status": isHealthy ? "ok" : "error", "version": .string(Capabilities.compatibleVersion),
             ])
     }
 
@@ -31,34 +31,8 @@ enum InfoRoutes {
         return await NodeRoutes.metrics(after: text, call)
     }
 
-    /// It claims no feature that is not built.
     private static func capabilities(_ call: RouteCall) async throws -> APIResponse {
-        let (rules, hooks, pending) = await call.operations.governanceCounts(call.caller)
-        let hasModel = call.operations.vectorModel != nil
-        let features: JSONValue = [
-            "keyword_search": true, "semantic_search": .bool(hasModel), "hybrid_recall": .bool(hasModel),
-            "query_expansion": false, "auto_consolidation": false, "auto_tagging": false,
-            "contradiction_analysis": false, "cross_encoder_reranking": false, "memory_reflection": false,
-            "embedder_loaded": .bool(hasModel),
-        ]
-        let body: JSONValue = [
-            "schema_version": "2", "tier": hasModel ? "semantic" : "keyword",
-            "version": .string(compatibleVersion),
-            "features": features,
-            "models": [
-                "embedding": hasModel ? "sentence-transformers/all-MiniLM-L6-v2" : "none",
-                "embedding_dim": .integer(Int64(call.operations.vectorModel?.dimension ?? 0)), "llm": "none",
-                "cross_encoder": "none",
-            ],
-            "permissions": ["mode": "ask", "active_rules": .integer(Int64(rules)), "rule_summary": []],
-            "hooks": ["registered_count": .integer(Int64(hooks)), "by_event": [:]],
-            "compaction": ["enabled": false, "interval_minutes": .null, "last_run_at": .null, "last_run_stats": .null],
-            "approval": [
-                "subscribers": 0, "pending_requests": .integer(Int64(pending)), "default_timeout_seconds": 30,
-            ],
-            "transcripts": ["enabled": false, "total_count": 0, "total_size_mb": 0],
-        ]
-        return .json(200, body.encoded())
+        .json(200, await Capabilities.json(call.operations, call.caller).encoded())
     }
 
     private static func stats(_ call: RouteCall) async throws -> APIResponse {

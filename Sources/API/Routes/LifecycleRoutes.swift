@@ -88,20 +88,3 @@ enum LifecycleRoutes {
             lists: ["by_namespace": ListMember(counts.value) { $0.json }], at: counts.stamp)
     }
 }
-
-extension ArchivedMemory {
-    /// Tags as JSON text, times present as null: the quirks of the contract.
-    var json: JSONValue {
-        var object = memory.jsonObject
-        object["tags"] = .string(tagsText)
-        object["archived_at"] = .string(archivedAt)
-        object["archive_reason"] = .string(reason)
-        object["last_accessed_at"] = .nullable(memory.lastAccessedAt)
-        object["expires_at"] = .nullable(memory.expiresAt)
-        return .object(object)
-    }
-}
-
-extension StoreStats.NamespaceCount {
-    var json: JSONValue { ["count": .integer(Int64(count)), "namespace": .string(namespace)] }
-}

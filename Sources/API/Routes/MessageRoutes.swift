@@ -115,27 +115,3 @@ enum MessageRoutes {
         return call.caller.claiming(claimed.isEmpty ? try call.query.text("agent_id") : claimed)
     }
 }
-
-extension Memory {
-    fileprivate var messageJSON: JSONValue {
-        [
-            "access_count": .integer(Int64(accessCount)), "created_at": .string(createdAt),
-            "from": metadataObject["agent_id"] ?? .null, "id": .string(id), "payload": .string(content),
-            "priority": .integer(Int64(priority)), "read": .bool(accessCount > 0), "tier": .string(tier.name),
-            "title": .string(title),
-        ]
-    }
-}
-
-extension Subscription {
-    var json: JSONValue {
-        [
-            "agent_filter": .nullable(agentFilter), "agent_id": .string(agentFilter ?? createdBy),
-            "created_at": .string(createdAt), "created_by": .string(createdBy),
-            "dispatch_count": .integer(dispatchCount), "events": .string(events),
-            "failure_count": .integer(failureCount), "id": .string(id),
-            "namespace": .nullable(namespaceFilter),
-            "namespace_filter": .nullable(namespaceFilter), "url": .string(url),
-        ]
-    }
-}

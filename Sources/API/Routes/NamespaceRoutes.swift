@@ -97,39 +97,3 @@ private struct StandardInput {
         governance = value == .some(.null) ? nil : value
     }
 }
-
-extension NamespaceStandard {
-    var json: JSONValue {
-        guard let memory else {
-            return [
-                "namespace": .string(namespace), "standard_id": .string(memoryID),
-                "warning": "standard memory not found: it was removed",
-            ]
-        }
-        return [
-            "content": .string(memory.content), "governance": shownPolicy(memory), "namespace": .string(namespace),
-            "priority": .integer(Int64(memory.priority)), "standard_id": .string(memoryID),
-            "title": .string(memory.title),
-        ]
-    }
-
-    /// The default where there is none, or none that can be read.
-    private func shownPolicy(_ memory: Memory) -> JSONValue {
-        guard let value = memory.metadataObject["governance"] else { return GovernancePolicy.shown.json }
-        do throws(GovernancePolicy.Problem) {
-            return try GovernancePolicy(value).json
-        } catch {
-            return GovernancePolicy.shown.json
-        }
-    }
-}
-
-extension NamespaceNode {
-    /// As deep as a namespace has segments, so the recursion is bounded.
-    var json: JSONValue {
-        [
-            "children": .array(children.map(\.json)), "count": .integer(Int64(count)), "name": .string(name),
-            "namespace": .string(namespace), "subtree_count": .integer(Int64(subtreeCount)),
-        ]
-    }
-}

@@ -114,15 +114,3 @@ enum SearchRoutes {
             ])
     }
 }
-
-extension RecallHit.Parts {
-    /// What `explain` shows.
-    var json: JSONValue {
-        func rounded(_ value: Double) -> JSONValue { .double((value * 1_000_000).rounded() / 1_000_000) }
-        return [
-            "cosine": cosine.map(rounded) ?? .null, "meaning": rounded(meaning), "nearness": rounded(nearness),
-            "neighbours": rounded(neighbours), "standing": rounded(standing),
-            "text_rank": textRank.map(rounded) ?? .null, "words": rounded(words),
-        ]
-    }
-}
