@@ -25,7 +25,7 @@ MESH_FAULTS := stores-cut,stores-kill,stores-trouble,kill,transfer
 MUTANT_ARGUMENTS ?= --trials 3
 
 .PHONY: help demo test lint format build harness bench chaos matrix cases power failover mesh mesh-chaos sim explore mutants mutants-real membership upgrade \
-    freshness fuzz model eval setup clean
+    agents mcp-clients freshness fuzz model eval setup clean
 
 help: ## list the commands
 	@awk -F':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' Makefile
@@ -87,6 +87,13 @@ matrix: harness ## every workload under every mix of faults: an hour; ARGUMENTS=
 
 cases: harness ## the situations in which systems that keep the last write lose data
 	@.build/release/mneme-jepsen cases $(ARGUMENTS)
+
+agents: harness ## ten agents start at once on one empty directory, and store while they and their node are killed
+	@.build/release/mneme-jepsen agents $(ARGUMENTS)
+
+mcp-clients: build ## call all MCP tools with the official Python client, which is fetched by pip
+	@scripts/packages debian python3 python3-venv
+	@Tests/MCPSession/official
 
 power: harness ## cut the power of all nodes a hundred times, and look for every acknowledged write
 	@.build/release/mneme-jepsen power $(ARGUMENTS)

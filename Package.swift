@@ -90,7 +90,12 @@ let package = Package(
         .target(name: "Operations", dependencies: ["Service", "StateMachine", "Embedding", "JSON", nioPosix, logging]),
         // How v0.6.3 writes its requests, rows and errors.
         .target(name: "Forms", dependencies: ["HTTP", "JSON", "Operations"]),
-        .target(name: "API", dependencies: ["Forms", "HTTP", "JSON", "Operations"]),
+        .target(name: "MCP", dependencies: ["Forms", "HTTP", "JSON", "Operations"]),
+        .target(name: "API", dependencies: ["Forms", "HTTP", "JSON", "MCP", "Operations"]),
+        // What runs beside an agent: its session, the start of its node, and its client's configuration.
+        .target(name: "MCPRelay", dependencies: ["Client", "ClusterTools", "Import", "MCP", "PersonalNode", nioPosix]),
+        .target(name: "PersonalNode", dependencies: ["Client", "ClusterTools", "JSON", nioPosix]),
+        .target(name: "MCPInstall", dependencies: ["ClusterTools", "JSON"]),
         // What the leader tells others.
         .target(
             name: "Federation",
@@ -186,8 +191,7 @@ let package = Package(
             name: "mneme",
             dependencies: [
                 "Server", "ClusterTools", "Drills", "Measurements", "Import", "Client", "Intake", "Raft", "RaftCore",
-                "StateMachine", "Failpoint",
-                "JSON",
+                "StateMachine", "Failpoint", "JSON", "MCPRelay", "MCPInstall",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
             ],
@@ -271,7 +275,7 @@ let package = Package(
             name: "ServerTests",
             dependencies: [
                 "Server", "StateMachine", "Raft", "RaftCore", "Client", "Exchange", "ClusterTools", "Harness", "JSON",
-                "TLS", "Drills",
+                "TLS", "Drills", "MCPRelay", "MCPInstall",
                 "TestCertificates",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),

@@ -101,18 +101,19 @@ FNR == 1 {
     # SwiftPM lets a target import whatever happens to be built, so the walls of docs/architecture.md are held here.
     wall("Raft", "StateMachine|Service|Operations|Server|Client|HTTP|CSQLite|JSON", "consensus knows entries as bytes only")
     wall("StateMachine", "Raft.*|Service|Operations|Server|Client|HTTP|NIO.*|Embedding", "the store knows neither consensus, network nor models")
-    wall("Client|ClusterTools|Drills", "Raft.*|Service|Operations|API|Server|StateMachine|CSQLite", "a client knows the public API only")
+    wall("Client|ClusterTools|Drills|PersonalNode|MCPInstall", "Raft.*|Service|Operations|API|Server|StateMachine|CSQLite", "a client knows the public API only")
+    wall("MCPRelay", "Raft.*|StateMachine|Service|CSQLite|API|Server", "a session opens no store")
     wall("Import", "Raft.*|Service|Operations|API|Server|StateMachine", "a client knows the public API only")
     wall("HTTP|Exchange|TLS", "Raft.*|StateMachine|Service|Operations|Forms|API|Server|JSON", "a connection does not know what is said on it")
     wall("Service|Operations", "Raft|RaftTCP|CSQLite|HTTP|NIOHTTP1|Forms|API|Server", "operations know no surface and no log")
-    wall("API|Forms", "Raft.*|StateMachine|Service|CSQLite|NIO.*|Server|Federation|Webhooks", "a surface knows operations only")
+    wall("API|Forms|MCP", "Raft.*|StateMachine|Service|CSQLite|NIO.*|Server|Federation|Webhooks", "a surface knows operations only")
     wall("Federation|Webhooks", "RaftTCP|CSQLite|API|Server", "whoever tells others goes through the service")
     wall("VectorIndex|Embedding", "Raft.*|StateMachine|CSQLite", "vectors know no rows")
     wall("StoreMachine|Simulator|Raft/Node|Raft/Log|Judges|Report", "NIO.*|RaftTCP|HTTP|Client|Server", "this runs without a network")
     wall("Harness|Judges|Report|Intake", "Raft.*|StateMachine|Service|Operations|API|Server", "this knows no node from inside")
     wall("FormerPeer", "Raft.*|StateMachine|Operations|Forms|HTTP|Exchange|Client|Intake", "the model shares only JSON with what it judges")
     wall("Server", "Drills|Measurements|ClusterTools|Client", "a node uses none of the tools")
-    if (file ~ /^Sources\/(API|Forms)\// && code ~ /MemoryService|MemoryStore|StoreReader|CommandEnvelope/)
+    if (file ~ /^Sources\/(API|Forms|MCP|MCPRelay)\// && code ~ /MemoryService|MemoryStore|StoreReader|CommandEnvelope/)
         report("room", FNR, "a surface reaches the store through an operation")
 
     # Length of functions: from the line of the opening brace to the line of the closing one.

@@ -1,18 +1,25 @@
 import Forms
 /// The door of the HTTP surface: it finds the route, makes the `Caller`, and turns every failure into an answer.
 import HTTP
+import MCP
 import Operations
 
 public struct MemoryAPI: Sendable {
     private let operations: MemoryOperations
     private let rights: Access
-    private let router = Router(Route.all)
-    private let counters = RequestCounters(labels: Route.all.map(\.label))
+    private let router: Router
+    private let counters: RequestCounters
 
     /// - Parameter rights: what everybody who reaches this door may do.
     public init(_ operations: MemoryOperations, rights: Access = .all) {
         self.operations = operations
         self.rights = rights
+        // What a message needs depends on its tool, so there the operations alone check the rights.
+        let door = MCPDoor(operations)
+        let mcp = Route(
+            "POST", MCPDoor.path, .open, { await door.respond(to: $0.request, $0.caller) }, terms: .idempotency)
+        router = Router(Route.all + [mcp])
+        counters = RequestCounters(labels: (Route.all + [mcp]).map(\.label))
     }
 
     public func respond(to request: APIRequest) async -> APIResponse {

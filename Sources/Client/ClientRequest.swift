@@ -35,7 +35,7 @@ public struct ClientRequest: Hashable, Sendable {
     /// The bytes to send.
     /// - Throws: `ClientError.invalidRequest` for a header value that is not visible ASCII.
     public func encoded(for endpoint: Endpoint) throws(ClientError) -> ByteBuffer {
-        var head = "\(method) \(target) HTTP/1.1\r\nHost: \(endpoint)\r\n"
+        var head = "\(method) \(target) HTTP/1.1\r\nHost: \(endpoint.authority)\r\n"
         for header in headers {
             try ClientRequest.append(header, to: &head)
         }

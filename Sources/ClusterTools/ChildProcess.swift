@@ -31,16 +31,26 @@ public final class ChildProcess: Sendable {
     ///
     /// The child gets its own process group, so that a Ctrl-C at the terminal reaches only its parent, and default
     /// signal handling, because ignored signals would be inherited.
-    /// - Parameter environment: variables on top of this process's own.
+    /// - Parameters:
+    ///   - environment: variables on top of this process's own.
+    ///   - input: a descriptor that becomes its standard input. Such a child also leaves the terminal's session.
+    ///   - output: a descriptor that takes its standard output, in place of the file.
     /// - Throws: `ToolError` naming the executable or the file.
     public init(
-        executable: String, arguments: [String], outputPath: String, environment: [String: String] = [:]
+        executable: String, arguments: [String], outputPath: String, environment: [String: String] = [:],
+        input: Int32? = nil, output: Int32? = nil
     ) throws(ToolError) {
-        let request = SpawnRequest(executable: executable, arguments: arguments, environment: environment)
+        let request = SpawnRequest(
+            executable: executable, arguments: arguments, environment: environment, hasOwnSession: input != nil)
         processID = try request.start { actions in
-            posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0)
+            if let input {
+                posix_spawn_file_actions_adddup2(&actions, input, 0)
+            } else {
+                posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0)
+            }
             posix_spawn_file_actions_addopen(&actions, 1, outputPath, O_WRONLY | O_CREAT | O_APPEND, 0o644)
             posix_spawn_file_actions_adddup2(&actions, 1, 2)
+            if let output { posix_spawn_file_actions_adddup2(&actions, output, 1) }
         }
         // The thread keeps this object alive until the child is reaped: no zombie, no lost exit.
         Thread.detachNewThread { self.reap() }

@@ -11,6 +11,7 @@ struct SpawnRequest {
     var arguments: [String]
     /// These variables are added to the environment of this process.
     var environment: [String: String] = [:]
+    var hasOwnSession = false
 
     /// - Parameter prepare: adds what is to happen to the child's descriptors.
     /// - Returns: the child's process id, which is its group's id too.
@@ -33,7 +34,9 @@ struct SpawnRequest {
         posix_spawnattr_setsigmask(&attributes, &noSignals)
         posix_spawnattr_setsigdefault(&attributes, &allSignals)
         posix_spawnattr_setpgroup(&attributes, 0)
-        let flags = POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF
+        // Swift does not see `POSIX_SPAWN_SETSID`, which glibc and musl keep behind `_GNU_SOURCE`.
+        let grouping: Int32 = hasOwnSession ? 0x80 : POSIX_SPAWN_SETPGROUP
+        let flags = grouping | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF
         posix_spawnattr_setflags(&attributes, Int16(truncatingIfNeeded: Int(flags)))
 
         var words: [UnsafeMutablePointer<CChar>?] = ([executable] + arguments).map { strdup($0) }

@@ -5,7 +5,7 @@
 public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
     /// Name, IPv4 address, or IPv6 address without brackets.
     public var host: String
-    /// 1…65535.
+    /// 1…65535; 0 for a Unix socket, whose path is `host`.
     public var port: Int
 
     public init(host: String, port: Int) {
@@ -16,12 +16,24 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
     /// What a client talks to when nobody says otherwise.
     public static let `default` = Endpoint(host: "127.0.0.1", port: 9077)
 
-    /// Host and port as they stand in a `Host` header.
-    public var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+    /// - Parameter socketPath: begins with a slash.
+    public init(socketPath: String) { self.init(host: socketPath, port: 0) }
 
-    /// Reads `host:port`, `[v6]:port`, or either behind `http://`, with an optional trailing slash.
+    public var socketPath: String? { port == 0 && host.hasPrefix("/") ? host : nil }
+    public var description: String { socketPath.map { "unix:\($0)" } ?? authority }
+
+    /// What stands in a `Host` header.
+    public var authority: String {
+        socketPath != nil ? "localhost" : host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
+    }
+
+    /// Reads `host:port`, `[v6]:port`, or either behind `http://`, with an optional trailing slash, or `unix:/path`.
     /// - Throws: `EndpointError` naming the text and the reason.
     public init(parsing text: String) throws(EndpointError) {
+        if text.hasPrefix("unix:/") {
+            self.init(socketPath: String(text.dropFirst("unix:".count)))
+            return
+        }
         var rest = Substring(text)
         if rest.hasPrefix("https://") {
             throw EndpointError(text: text, reason: "https is not supported; use http://host:port")

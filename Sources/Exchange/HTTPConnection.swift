@@ -54,7 +54,6 @@ public final class HTTPConnection: Sendable {
         security: Security? = nil
     ) -> EventLoopFuture<HTTPConnection> {
         let bootstrap = ClientBootstrap(group: eventLoop)
-            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
             .connectTimeout(.milliseconds(limits.connectTimeoutMilliseconds))
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
@@ -64,18 +63,30 @@ public final class HTTPConnection: Sendable {
                     try channel.pipeline.syncOperations.addHandler(ExchangeHandler(limits: limits))
                 }
             }
-        let connected: EventLoopFuture<any Channel>
-        do {
-            connected = bootstrap.connect(to: try SocketAddress(ipAddress: endpoint.host, port: endpoint.port))
-        } catch {
-            // Not a numeric address, so a name: only then is the resolver needed.
-            connected = bootstrap.connect(host: endpoint.host, port: endpoint.port)
-        }
-        return connected.hop(to: eventLoop).flatMapThrowing { channel in
+        return dial(endpoint, with: bootstrap).hop(to: eventLoop).flatMapThrowing { channel in
             let handler = try channel.pipeline.syncOperations.handler(type: ExchangeHandler.self)
             return HTTPConnection(endpoint: endpoint, channel: channel, handler: handler)
         }.flatMapErrorThrowing { error in
             throw ExchangeError.connectFailed(ConnectFailure.text(for: error))
+        }
+    }
+
+    /// NIO sets `TCP_NODELAY` by itself, and leaves it out for a Unix socket.
+    private static func dial(_ endpoint: Endpoint, with bootstrap: ClientBootstrap) -> EventLoopFuture<any Channel> {
+        if let path = endpoint.socketPath {
+            guard path.utf8.count > 107, let slash = path.lastIndex(of: "/") else {
+                return bootstrap.connect(unixDomainSocketPath: path)
+            }
+            // The address of a socket has room for no more, so its directory is named by a descriptor.
+            let directory = open(String(path[..<slash]), O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+            return bootstrap.connect(unixDomainSocketPath: "/proc/self/fd/\(directory)\(path[slash...])")
+                .always { _ in release(directory) }
+        }
+        do {
+            return bootstrap.connect(to: try SocketAddress(ipAddress: endpoint.host, port: endpoint.port))
+        } catch {
+            // Not a numeric address, so a name: only then is the resolver needed.
+            return bootstrap.connect(host: endpoint.host, port: endpoint.port)
         }
     }
 
@@ -110,6 +121,8 @@ public final class HTTPConnection: Sendable {
         channel.close(promise: nil)
     }
 }
+
+private func release(_ descriptor: CInt) { if descriptor >= 0 { close(descriptor) } }
 
 /// Connect errors as people read them.
 enum ConnectFailure {

@@ -26,7 +26,11 @@ public actor KeptConnection {
         let (deadline, isReused) = (NIODeadline.now() + .milliseconds(timeoutMilliseconds), open?.isActive ?? false)
         do { return try await attempt(request, until: deadline) } catch {
             guard isReused, !Task.isCancelled, case .closed = error else { throw error }
-            return try await attempt(request, until: deadline)
+            let first = error
+            do { return try await attempt(request, until: deadline) } catch {
+                // That nobody listens any more does not undo what the first try may have done.
+                throw first.mayHaveTakenEffect && !error.mayHaveTakenEffect ? first : error
+            }
         }
     }
 

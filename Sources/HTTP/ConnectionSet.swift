@@ -109,6 +109,7 @@ final class ConnectionSet: ChannelDuplexHandler {
     func stop(isGraceful: Bool) {
         isStopping = true
         listener?.close(promise: nil)
+        for connection in members.values { connection.presence.end() }
         for connection in members.values where !isGraceful || connection.isIdle { connection.close() }
         tellIfEnded()
     }

@@ -60,7 +60,7 @@ public final class HTTPServer: Sendable {
     public func stop() async throws { try await untilEnded { $0.stop(isGraceful: true) } }
 
     /// How many connections are open, and how many bytes of large bodies and answers they hold.
-    func load() async throws -> (connections: Int, heldBytes: Int) {
+    public func load() async throws -> (connections: Int, heldBytes: Int) {
         try await loop.submit { (self.connections.value.count, self.connections.value.heldBytes) }.get()
     }
 
@@ -86,12 +86,18 @@ public final class HTTPServer: Sendable {
                         AcceptBackoffHandler(shouldForwardIOErrorCaught: false), self.connections.value)
                 }
             }
-            .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .childChannelOption(.allowRemoteHalfClosure, value: true)
             .childChannelOption(.maxMessagesPerRead, value: 1)
             .childChannelInitializer { channel in channel.eventLoop.makeCompletedFuture { try self.prepare(channel) } }
         do {
-            return try await bootstrap.bind(host: Self.listened(host), port: port).get()
+            if let path = options.socketPath {
+                return try await bootstrap.bind(unixDomainSocketPath: path).flatMapThrowing { channel in
+                    guard chmod(path, 0o600) == 0 else { throw IOError(errnoCode: errno, reason: "chmod") }
+                    return channel
+                }.get()
+            }
+            return try await bootstrap.childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
+                .bind(host: Self.listened(host), port: port).get()
         } catch let error as IOError {
             throw HTTPServerError.cannotBind(host: host, port: port, reason: String(cString: strerror(error.errnoCode)))
         } catch {

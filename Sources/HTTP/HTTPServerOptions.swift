@@ -21,6 +21,8 @@ public struct HTTPServerOptions: Sendable {
     /// Further connections wait in the listen queue.
     public var connectionsMax = 10_000
     public var backlog = 1_024
+    /// A Unix socket that only its owner may use, in place of host and port. The file must not exist.
+    public var socketPath: String?
 
     public init(idleTimeoutSeconds: Int64 = 120, headTimeoutSeconds: Int64 = 120, bodyTimeoutSeconds: Int64 = 60) {
         self.idleTimeoutSeconds = idleTimeoutSeconds

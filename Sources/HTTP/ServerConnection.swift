@@ -40,7 +40,7 @@ final class ServerConnection: ChannelDuplexHandler {
     }
 
     private let set: ConnectionSet
-    private let presence = ClientPresence()
+    let presence = ClientPresence()
     private var context: ChannelHandlerContext?
     private var input = Input.head
     private var output = Output.none

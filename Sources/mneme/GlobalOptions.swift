@@ -65,9 +65,9 @@ extension ReadLevel: ExpressibleByArgument {}
 /// Lets options of the whole program stand before the command, as in `mneme --json store …`.
 enum ArgumentOrder {
     private static let flags: Set<String> = ["--json"]
-    private static let options: Set<String> = ["--endpoints", "--agent-id", "--timeout", "--api-key"]
+    private static let options: Set<String> = ["--endpoints", "--agent-id", "--timeout", "--api-key", "--db"]
     /// Commands that only hold others: their options belong behind the second word.
-    private static let groups: Set<String> = ["cluster", "drill", "log", "help"]
+    private static let groups: Set<String> = ["cluster", "drill", "log", "help", "personal"]
 
     static func globalsBehindCommand(_ arguments: [String]) -> [String] {
         var globals: [String] = []

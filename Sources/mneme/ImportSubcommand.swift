@@ -35,7 +35,7 @@ struct ImportSubcommand: AsyncParsableCommand {
         let console = Console()
         let report: Importer.Report
         do {
-            let importer = Importer(try client.parsedEndpoints(), onConflict: onConflict)
+            let importer = Importer(try await client.memoryEndpoints(), onConflict: onConflict)
             report = try await importer.run(path: file) { table, sent, total in
                 if !isJSON { console.progress("\(table) \(sent)/\(total)") }
             }

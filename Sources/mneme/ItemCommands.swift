@@ -19,7 +19,7 @@ struct GetCommand: AsyncParsableCommand {
     @OptionGroup var client: ClientArguments
 
     func run() async throws {
-        guard let found = try await client.client().memory(id: id, consistency: read.consistency) else {
+        guard let found = try await client.memoryClient().memory(id: id, consistency: read.consistency) else {
             Console.error("not found: \(id)")
             throw ExitCode(ExitStatus.failure)
         }
@@ -53,7 +53,7 @@ struct DeleteSubcommand: AsyncParsableCommand {
     @OptionGroup var client: ClientArguments
 
     func run() async throws {
-        let cluster = try client.client(agentID: try CallerIdentity.agentID(flag: agentId))
+        let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
         // The whole id is what the answer shows, and what a repeated attempt must name.
         guard let found = try await cluster.memory(id: id) else { try notFound() }
         let fullID = found.memory.id

@@ -5,6 +5,7 @@
 import ArgumentParser
 import ClusterTools
 import Foundation
+import MCP
 
 @main
 struct Mneme: AsyncParsableCommand {
@@ -12,6 +13,9 @@ struct Mneme: AsyncParsableCommand {
         commandName: "mneme",
         abstract: "A replicated memory store for AI agents.",
         discussion: """
+            A memory for your agent, without a server:
+              mneme mcp install --client claude
+
             A server of its own, in ./mneme-data:
               mneme serve
 
@@ -20,8 +24,9 @@ struct Mneme: AsyncParsableCommand {
               mneme store -T "Deploy day" -c "We deploy on Tuesdays" --endpoints 127.0.0.1:9077,127.0.0.1:9078
               mneme recall "when do we deploy"
             """,
-        version: "mneme 0.1.0",
+        version: "mneme \(Offer.productVersion)",
         subcommands: [
+            MCPCommand.self, PersonalCommand.self,
             ServeCommand.self, ClusterCommand.self, StoreSubcommand.self, GetCommand.self, SearchCommand.self,
             RecallCommand.self, ListCommand.self, DeleteSubcommand.self, ImportSubcommand.self, LogSubcommand.self,
             RecoverCommand.self, RestoreSubcommand.self, SyncCommand.self, SyncDaemonCommand.self,

@@ -31,7 +31,7 @@ struct SearchCommand: AsyncParsableCommand {
         let filter = MemoryFilter(
             namespace: namespace, tier: TierFilter.known(tier), limit: limit, since: since, until: until, tag: tags,
             agentID: agentId, asAgent: asAgent)
-        let page = try await client.client().search(query, filter, consistency: read.consistency)
+        let page = try await client.memoryClient().search(query, filter, consistency: read.consistency)
         if client.json {
             var document = JSONObject()
             document["count"] = page.document["count"]
@@ -79,7 +79,7 @@ struct RecallCommand: AsyncParsableCommand {
     func run() async throws {
         let filter = MemoryFilter(
             namespace: namespace, tier: tier, limit: limit, since: since, until: until, tag: tags, asAgent: asAgent)
-        let page = try await client.client().recall(
+        let page = try await client.memoryClient().recall(
             context, filter, budgetTokens: budgetTokens,
             manner: RecallManner(ranking: ranking, explains: explain, touches: !noTouch, reachesSubtree: subtree),
             consistency: read.consistency)
@@ -124,7 +124,7 @@ struct ListCommand: AsyncParsableCommand {
         let filter = MemoryFilter(
             namespace: namespace, tier: TierFilter.known(tier), limit: limit, offset: offset, since: since,
             until: until, tag: tags, agentID: agentId)
-        let page = try await client.client().list(filter, consistency: read.consistency)
+        let page = try await client.memoryClient().list(filter, consistency: read.consistency)
         if client.json {
             Output.json(page.document.text)
             return

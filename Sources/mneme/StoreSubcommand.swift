@@ -71,7 +71,7 @@ struct StoreSubcommand: AsyncParsableCommand {
             namespace: namespace ?? CallerIdentity.defaultNamespace(), tags: tagList.filter { !$0.isEmpty },
             priority: priority, confidence: confidence, source: source, expiresAt: expiresAt, ttlSeconds: ttlSecs,
             scope: scope, idempotencyKey: idempotencyKey)
-        let cluster = try client.client(agentID: try CallerIdentity.agentID(flag: agentId))
+        let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
         switch try await cluster.store(request) {
         case .queued(let action):
             if client.json {

@@ -35,7 +35,7 @@ struct SyncCommand: AsyncParsableCommand {
             let direction = try FileSync.Direction(parsing: direction)
             let agent = try CallerIdentity.agentID(flag: agentId)
             let sync = FileSync(
-                endpoints: try client.parsedEndpoints(), options: client.options(agentID: agent),
+                endpoints: try await client.memoryEndpoints(), options: client.options(agentID: agent),
                 agentID: trustSource ? nil : agent)
             let report = try await sync.run(path: file, direction, isDryRun: dryRun)
             Console.write((client.json ? report.json.text : report.text) + "\n")

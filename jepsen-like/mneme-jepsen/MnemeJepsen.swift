@@ -22,7 +22,7 @@ struct MnemeJepsen: AsyncParsableCommand {
             """,
         subcommands: [
             ChaosCommand.self, RunCommand.self, MatrixCommand.self, PowerCommand.self, CasesCommand.self,
-            CheckCommand.self, SabotageCommand.self, MutantsCommand.self, ListCommand.self,
+            CheckCommand.self, SabotageCommand.self, MutantsCommand.self, ListCommand.self, AgentsCommand.self,
         ])
 
     /// A harness that failed must not end like one that found something.

@@ -79,7 +79,8 @@ public final class NodeServer: Sendable {
         let http = makeHTTPServer(
             parts.makeAPI(service, node, federation), options: httpOptions, tls: tls, loops: parts.clientLoops,
             raftPort: raftPort, ready: ready)
-        let background = parts.startBackground(service, node, federation, logger: logger)
+        var background = parts.startBackground(service, node, federation, logger: logger)
+        if let personal = configuration.personal { background.append(Task { await personal.watch(http, ending) }) }
         defer { for task in background { task.cancel() } }
         let end = try await serve(http, node, until: stopSignal, ending)
         logger.info("stopping")
@@ -162,6 +163,9 @@ public final class NodeServer: Sendable {
         _ api: MemoryAPI, options: HTTPServerOptions, tls: TLSContext?, loops: MultiThreadedEventLoopGroup,
         raftPort: Int?, ready: (@Sendable (Int) -> Void)?
     ) -> HTTPServer {
+        if let personal = configuration.personal {
+            return personal.makeServer(options: options, loops: loops, logger: logger) { await api.respond(to: $0) }
+        }
         let (nodeID, host) = (configuration.nodeID, configuration.host)
         let group = raftPort.map { "raft \(configuration.listen?.host ?? host):\($0)" } ?? "a group of one"
         let scheme = tls == nil ? "http" : "https"

@@ -19,6 +19,8 @@ public struct ServeConfiguration: Sendable {
     public var listen: PeerAddress?
     /// nil: the HTTP listener speaks plain HTTP.
     public var security: ListenerSecurity?
+    /// With this the node listens on a Unix socket instead of `host` and `port`.
+    public var personal: PersonalListener?
     public var leaseReads = false
     public var tickMilliseconds: UInt64 = 10
     public var heartbeatMilliseconds: UInt64 = 50

@@ -1,0 +1,107 @@
+/// What the server offers, and the answers that need no store.
+///
+/// `mneme mcp` gives these itself. Clients wait only seconds for their list of tools and never ask again, so it must not
+/// depend on a node that is starting or away.
+import JSON
+
+public struct Offer: Sendable {
+    public enum Profile: String, Sendable, CaseIterable {
+        /// Seven tools with their usual arguments, for little of a model's context.
+        case core
+        case full
+    }
+
+    /// The feature tiers of v0.6.3.
+    public enum FeatureTier: String, Sendable { case keyword, semantic, smart, autonomous }
+
+    public var profile = Profile.full
+    /// nil: whatever the node can do.
+    public var tier: FeatureTier?
+    public var server = (name: "mneme", version: Offer.productVersion)
+    /// `resources/subscribe` needs a session, which only standard input and output are.
+    public var hasSession = false
+
+    public static let productVersion = "0.1.0"
+    private static let instructions =
+        "A lasting memory shared by your user's agents. Call memory_recall before you answer about earlier work, and "
+        + "memory_get for the text of a hit. Call memory_store for decisions, preferences and corrections; use tier "
+        + "\"long\" for what must outlive a week."
+    /// For how many milliseconds a client may keep the result of a method.
+    private static let cacheMilliseconds: [String: Int] = [
+        "server/discover": 300_000, "tools/list": 300_000, "prompts/list": 300_000, "resources/templates/list": 300_000,
+        "resources/list": 0, "resources/read": 0,
+    ]
+
+    public init() {}
+
+    /// - Returns: nil for a valid request that needs the store.
+    public func result(of request: RPCMessage) throws(RPCError) -> JSONValue? {
+        try request.checkEnvelope()
+        switch request.method {
+        case "initialize":
+            let asked = request.parameters["protocolVersion"]?.stringValue ?? Revision.oldest
+            let version = Revision.withHandshake.contains(asked) ? asked : Revision.newestWithHandshake
+            return introduction(subscribes: hasSession).adding("protocolVersion", .string(version))
+                .adding("serverInfo", serverInfo)
+        case "server/discover":
+            return introduction(subscribes: true).adding("supportedVersions", [.string(Revision.stateless)])
+        case "ping", "notifications/initialized": return [:]
+        case "tools/list":
+            let tools = Tool.all.filter { $0.isIn(profile) }.map { $0.json(profile) }
+            return ["tools": .array(tools), "toolsVersion": "2026-04-26"]
+        case "prompts/list": return Prompts.list
+        case "prompts/get": return try Prompts.prompt(request.parameters, profile)
+        case "resources/templates/list": return Resource.templates
+        case "tools/call": _ = try tool(of: request)
+        case "resources/subscribe", "resources/unsubscribe": if !hasSession { throw request.unknownMethod }
+        case "resources/list", "resources/read", "completion/complete", "subscriptions/listen", Notices.method: break
+        default: throw request.unknownMethod
+        }
+        return nil
+    }
+
+    /// The reply, with what the request's era adds to every result.
+    public func reply(to request: RPCMessage, _ result: JSONValue) -> [UInt8] {
+        guard request.isStateless else { return RPCMessage.reply(id: request.id, "result", result) }
+        let meta = (result["_meta"] ?? [:]).adding(Revision.metaPrefix + "serverInfo", serverInfo)
+        var result = result.adding("resultType", "complete").adding("_meta", meta)
+        if let milliseconds = Self.cacheMilliseconds[request.method] {
+            result = result.adding("ttlMs", .count(milliseconds)).adding("cacheScope", "private")
+        }
+        return RPCMessage.reply(id: request.id, "result", result)
+    }
+
+    /// The failure of a tool is a result, because the model is to read it. That of another method is an error.
+    public func reply(to request: RPCMessage, failure: String) -> [UInt8] {
+        guard request.method == "tools/call" else { return RPCError(.failed, failure).reply(to: request.id) }
+        return reply(to: request, Self.toolResult(failure).adding("isError", true))
+    }
+
+    public static func toolResult(_ text: String) -> JSONValue {
+        ["content": [["text": .string(text), "type": "text"]]]
+    }
+
+    /// Whether the request is the call of a tool that writes.
+    public static func writes(_ request: RPCMessage) -> Bool {
+        request.method == "tools/call" && Tool.named[request.parameters["name"]?.stringValue ?? ""]?.effect != .reads
+    }
+
+    func tool(of request: RPCMessage) throws(RPCError) -> Tool {
+        guard let name = request.parameters["name"]?.stringValue, !name.isEmpty else {
+            throw RPCError(.invalidParameters, "missing or empty tool name")
+        }
+        if let tool = Tool.named[name], tool.isIn(profile) { return tool }
+        let hint = Tool.named[name] == nil ? "" : " (it is in the profile `full`)"
+        // Clients of v0.6.3 know another code than the specification has.
+        throw RPCError(
+            request.isStateless ? .invalidParameters : .unknownMethod, "unknown tool: \(name.prefix(128))\(hint)")
+    }
+
+    private var serverInfo: JSONValue { ["name": .string(server.name), "version": .string(server.version)] }
+
+    private func introduction(subscribes: Bool) -> JSONValue {
+        let resources: JSONValue = ["subscribe": .bool(subscribes)]
+        let capabilities: JSONValue = ["completions": [:], "prompts": [:], "resources": resources, "tools": [:]]
+        return ["capabilities": capabilities, "instructions": .string(Self.instructions)]
+    }
+}

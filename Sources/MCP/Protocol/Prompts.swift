@@ -1,0 +1,47 @@
+/// The two prompts of v0.6.3. They name only tools that the profile has.
+import JSON
+
+enum Prompts {
+    static var list: JSONValue {
+        let namespace: JSONValue = ["description": "Where to recall.", "name": "namespace", "required": false]
+        let rules: JSONValue = [
+            "arguments": [namespace], "description": "Working rules for an assistant that has this memory.",
+            "name": "recall-first",
+        ]
+        let sheet: JSONValue = ["description": "The tools on one screen.", "name": "memory-workflow"]
+        return ["prompts": [rules, sheet]]
+    }
+
+    static func prompt(_ parameters: JSONValue, _ profile: Offer.Profile) throws(RPCError) -> JSONValue {
+        var text: String
+        switch parameters["name"]?.stringValue ?? "" {
+        case "": throw RPCError(.invalidParameters, "missing or empty prompt name")
+        case "recall-first":
+            text = rules
+            if profile == .full { text += "\n- Call memory_capabilities once, to learn what this server can do." }
+            if let namespace = parameters["arguments"]?["namespace"], namespace.stringValue != nil {
+                text += "\nScope every recall to the namespace \(namespace.text)."
+            }
+        case "memory-workflow":
+            text = workflow.compactMap { Tool.named["memory_" + $0] }.filter { $0.isIn(profile) }
+                .map { "- \($0.name): \($0.summary)" }.joined(separator: "\n")
+        case let name: throw RPCError(.invalidParameters, "unknown prompt: \(name.prefix(128))")
+        }
+        let content: JSONValue = ["text": .string(text), "type": "text"]
+        return ["messages": [["content": content, "role": "user"]]]
+    }
+
+    private static let rules = """
+        You have a memory that outlasts this conversation.
+        - Call memory_recall before you answer a question about earlier work.
+        - When the user corrects you, keep the correction with memory_store, tier "long" and priority 9.
+        - Lists come as compact TOON tables without content. Use memory_get or format "json" for the text.
+        - A short memory lives 6 hours, a mid one 7 days, a long one for good. Mid becomes long at 5 accesses.
+        - Storing a title again in the same namespace updates that memory.
+        - Always give a namespace, such as the project's name, and add tags.
+        """
+    private static let workflow = [
+        "store", "recall", "search", "list", "get", "promote", "consolidate", "link", "auto_tag", "expand_query",
+        "detect_contradiction",
+    ]
+}

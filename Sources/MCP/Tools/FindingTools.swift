@@ -1,0 +1,128 @@
+/// Recalling, searching and listing memories.
+import JSON
+import Operations
+
+enum FindingTools {
+    private static let pageDefault = 20
+    private static let pageMax = 200
+
+    static let recall = Tool(
+        "recall", .reads,
+        "Find the memories most relevant to a question or task. Use this first. "
+            + "Lists hold content only with format json.",
+        [
+            .text("context", "In plain words.").required, .namespace, .limit(10, max: 50),
+            .text("tags", "One tag.").rare,
+            .text("since", "Created at or after; RFC 3339.").rare, .text("until", "Created at or before.").rare,
+            .viewpoint, .integer("budget_tokens", "Stop before the hits exceed this.").with("minimum", 1).rare,
+            .texts("context_tokens", "Recent words of the conversation, to steer the meaning.").rare, .format,
+            .flag("explain", "Answer in JSON with the parts of each score.").rare,
+        ]
+    ) { call in
+        var query = try RecallQuery(
+            context: call.requiredText("context"), namespace: call.name("namespace"), limit: call.limit(10, max: 50),
+            tags: call.name("tags").map { [$0] } ?? [], since: call.time("since"),
+            until: call.time("until", isEnd: true),
+            asAgent: call.caller.asAgent, budgetTokens: call.unsigned("budget_tokens"))
+        if call.featureTier == .keyword { query.ranking = .keyword }
+        let found = try await call.operations.recall(
+            query, touches: true, recentContext: call.names("context_tokens")?.joined(separator: " "), call.caller
+        ).value
+        let standards = try await call.operations.startSession(
+            namespace: query.namespace, limit: 0, call.caller.afterBarrier
+        ).value.standards
+        let hits = found.hits.filter { hit in !standards.contains { $0.id == hit.memory.id } }
+        let rows = hits.map {
+            scored($0.memory, $0.score).adding("explain", call.flag("explain") ? $0.parts.json : nil)
+        }
+        return ranked(rows, mode: found.isHybrid ? "hybrid" : "keyword", standards)
+            .adding("tokens_used", .count(found.tokensUsed))
+            .adding("budget_tokens", query.budgetTokens.map { .count($0) })
+    }
+
+    static let search = Tool(
+        "search", .reads, "Find memories that contain all given words, such as a name or error code.",
+        [
+            .text("query").required, .namespace, .tier.rare, .limit(pageDefault, max: pageMax), .author, .viewpoint,
+            .format,
+        ]
+    ) { call in
+        let query = try SearchQuery(
+            text: call.requiredText("query"), namespace: call.name("namespace"), tier: call.tier,
+            limit: call.limit(pageDefault, max: pageMax), agentID: call.name("agent_id"), asAgent: call.caller.asAgent)
+        return try await memories("results", call.operations.search(query, call.caller).value, call)
+    }
+
+    static let list = Tool(
+        "list", .reads, "Browse memories, highest priority first.",
+        [.namespace, .tier.rare, .limit(pageDefault, max: pageMax), .author, .format]
+    ) { call in
+        let query = ListQuery(
+            namespace: call.name("namespace"), tier: call.tier, limit: call.limit(pageDefault, max: pageMax),
+            agentID: call.name("agent_id"))
+        return try await memories("memories", call.operations.list(query, call.caller).value, call)
+    }
+
+    static let startSession = Tool(
+        "session_start", .reads,
+        "Get the standing rules and the most important memories. Call it when a session begins.",
+        [.namespace, .limit(10, max: 50), .format]
+    ) { call in
+        let start = try await call.operations.startSession(
+            namespace: call.name("namespace"), limit: call.unsigned("limit"), call.caller
+        ).value
+        return ranked(start.memories.map { scored($0, 0) }, mode: "session_start", start.standards)
+    }
+
+    static let checkDuplicate = Tool(
+        "check_duplicate", .reads, "Before storing, find the memory nearest in meaning. Needs the embedding model.",
+        [
+            .text("title").required, .text("content").required, .namespace,
+            .number("threshold").or(0.85).within(0.5, 1.0),
+        ]
+    ) { call in
+        let (title, content) = try (call.requiredText("title"), call.requiredText("content"))
+        let check: DuplicateCheck
+        do throws(OperationError) {
+            check = try await call.operations.checkDuplicate(
+                title: title, content: content, namespace: call.name("namespace"), threshold: call.number("threshold"),
+                call.caller
+            ).value
+        } catch {
+            throw CallFailure(error, rewording: ["needs an embedder": "requires the embedder"])
+        }
+        func rounded(_ value: Double) -> JSONValue { .double((value * 1_000).rounded() / 1_000) }
+        let nearest = check.nearest.map { found -> JSONValue in
+            [
+                "id": .string(found.memory.id), "namespace": .string(found.memory.namespace),
+                "similarity": rounded(Double(found.cosine)), "title": .string(found.memory.title),
+            ]
+        }
+        let merge = check.isDuplicate ? check.nearest?.memory.id : nil
+        return [
+            "candidates_scanned": .count(check.nearest?.compared ?? 0), "is_duplicate": .bool(check.isDuplicate),
+            "nearest": nearest ?? .null, "suggested_merge": .nullable(merge),
+            "threshold": rounded(Double(check.threshold)),
+        ]
+    }
+
+    /// A table shows no content, so long texts must not use up the room of the list.
+    private static func memories(_ key: String, _ page: Page<Memory>, _ call: ToolCall) async throws -> JSONValue {
+        let isTable = call.table != nil
+        return try await call.list(key, page) { writer, row in
+            var memory = row
+            if isTable { memory.content = "" }
+            writer.memory(memory)
+        }
+    }
+
+    private static func scored(_ memory: Memory, _ score: Double) -> JSONValue {
+        JSONValue.object(memory.jsonObject).adding("score", .double(score))
+    }
+
+    private static func ranked(_ rows: [JSONValue], mode: JSONValue, _ standards: [Memory]) -> JSONValue {
+        let result = JSONValue.counted("memories", rows).adding("mode", mode)
+        let shown = standards.map { JSONValue.object($0.jsonObject) }
+        return shown.count > 1 ? result.adding("standards", .array(shown)) : result.adding("standard", shown.first)
+    }
+}

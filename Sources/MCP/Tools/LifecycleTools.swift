@@ -1,0 +1,80 @@
+/// Forgetting, consolidating, collecting, and the archive.
+import JSON
+import Operations
+
+enum LifecycleTools {
+    static let forget = Tool(
+        "forget", .sweeps, "Remove every memory that meets all given conditions. Try dry_run first.",
+        [.namespace, .text("pattern", "Words that a memory must contain."), .tier, .dryRun]
+    ) { call in
+        let (namespace, pattern) = (call.text("namespace").map(WrittenText.trimmed), call.text("pattern"))
+        let tier = namespace == nil && pattern == nil ? call.tier : try call.checkedTier()
+        let count = try await call.operations.forget(
+            namespace: namespace, tier: tier, pattern: pattern, isDryRun: call.flag("dry_run"), call.caller
+        ).value
+        if call.flag("dry_run") { return ["dry_run": true, "would_delete": .count(count)] }
+        return ["archived": .bool(call.operations.archivesOnCollect), "deleted": .count(count)]
+    }
+
+    static let consolidate = Tool(
+        "consolidate", .replaces, "Replace several memories by one permanent summary under a new title.",
+        [
+            .texts("ids").with("minItems", 2).with("maxItems", .count(Validation.consolidationMax)).required,
+            .text("title").required, .text("summary", "The merged text. Required below the smart tier."),
+            .namespace.or("global"),
+        ]
+    ) { call in
+        guard let given = call.arguments["ids"]?.arrayValue, let ids = call.names("ids") else {
+            throw CallFailure("ids is required (an array)")
+        }
+        if let place = given.firstIndex(where: { $0.stringValue == nil }) {
+            throw CallFailure("ids[\(place)] must be a string")
+        }
+        let made = try await call.operations.consolidate(
+            ids: ids, title: call.requiredName("title"), summary: call.requiredText("summary"),
+            namespace: call.name("namespace"), tier: nil, call.claimant)
+        return ["consolidated": .count(ids.count), "id": .string(made.value)]
+    }
+
+    static let collect = Tool(
+        "gc", .sweeps, "Remove expired memories now. The server also does so by itself.", [.dryRun]
+    ) {
+        call in
+        let count = try await call.operations.collectExpired(isDryRun: call.flag("dry_run"), call.caller).value
+        return ["collected": .count(count), "dry_run": .bool(call.flag("dry_run"))]
+    }
+
+    static let archived = Tool(
+        "archive_list", .reads, "List expired and forgotten memories, newest first.",
+        [.namespace, .integer("limit", "50 unless given, at most 1000."), .integer("offset")]
+    ) { call in
+        if call.unsigned("limit") == 0 { return .counted("archived", []) }
+        let page = try await call.operations.archived(
+            namespace: call.name("namespace"), limit: call.unsigned("limit"), offset: call.unsigned("offset") ?? 0,
+            after: nil, call.caller)
+        return try await call.list("archived", page.value) { $0.value($1.json) }
+    }
+
+    static let restore = Tool("archive_restore", .ensures, "Bring a memory back from the archive.", [.id]) { call in
+        let id = try call.requiredName("id")
+        do throws(OperationError) {
+            return ["id": .string(try await call.operations.restore(id: id, call.caller).value), "restored": true]
+        } catch {
+            throw CallFailure(error, rewording: ["memory \(id) exists": "cannot restore: memory \(id) already exists"])
+        }
+    }
+
+    static let purge = Tool(
+        "archive_purge", .sweeps, "Delete archived memories for good: all of them, unless an age is given.",
+        [.integer("older_than_days")]
+    ) { call in
+        let purged = try await call.operations.purgeArchive(olderThanDays: call.integer("older_than_days"), call.caller)
+        return ["purged": .count(purged.value)]
+    }
+
+    static let archiveStats = Tool("archive_stats", .reads, "Count archived memories by namespace.") { call in
+        let counts = try await call.operations.archiveCounts(call.caller).value
+        let total = counts.reduce(0) { $0 + $1.count }
+        return ["archived_total": .count(total), "by_namespace": .array(counts.map(\.json))]
+    }
+}

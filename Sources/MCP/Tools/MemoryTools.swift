@@ -1,0 +1,124 @@
+/// Storing, reading, changing and deleting one memory.
+import JSON
+import Operations
+
+enum MemoryTools {
+    static let store = Tool(
+        "store", .replaces,
+        "Remember a fact, decision or preference. The same title in a namespace updates it. "
+            + "Tier short lasts 6 hours, mid 7 days, long for good.",
+        [
+            .text("title").required, .text("content").required, .tier.or("mid"),
+            .text("namespace", "Project or topic, like acme/web."), .texts("tags").or([]), .priority.or(5),
+            .confidence.or(1.0), .choice("source", Validation.sources.filter { $0 != "notify" }).or("claude").rare,
+            .object("metadata").or([:]).rare, .text("agent_id", "The author, if not you.").rare,
+            .choice("scope", Validation.scopes, "Who sees it when reading with as_agent.").rare,
+        ]
+    ) { call in
+        let input = try createInput(call)
+        let caller = call.caller.claiming(call.name("agent_id") ?? input.metadata["agent_id"]?.stringValue)
+        switch try await call.operations.store(input, caller).value {
+        case .waitsForApproval(let id, _): return waiting(.store, id, nil).adding("namespace", .string(input.namespace))
+        case .done(let stored):
+            let result: JSONValue = [
+                "agent_id": .nullable(stored.authorID), "id": .string(stored.id), "namespace": .string(input.namespace),
+                "tier": .string(input.tier.name), "title": .string(input.title),
+            ]
+            guard stored.isNew else {
+                return result.adding("duplicate", true).adding("action", "updated existing memory")
+            }
+            let similar = stored.similarIDs ?? []
+            return result.adding("potential_contradictions", similar.isEmpty ? nil : .strings(similar))
+        }
+    }
+
+    private static func createInput(_ call: ToolCall) throws -> CreateInput {
+        var input = CreateInput()
+        input.title = try call.requiredName("title")
+        input.content = try call.requiredText("content")
+        input.tier = try call.checkedTier() ?? input.tier
+        input.namespace = call.text("namespace").map(WrittenText.trimmed) ?? input.namespace
+        input.tags = call.names("tags") ?? []
+        input.priority = call.integer("priority") ?? input.priority
+        input.confidence = call.number("confidence") ?? input.confidence
+        input.source = call.text("source") ?? "claude"
+        input.metadata = .object(call.object("metadata") ?? JSONObject())
+        input.scope = call.text("scope") ?? input.metadata["scope"]?.stringValue
+        input.replacesRank = true
+        return input
+    }
+
+    static let get = Tool("get", .reads, "Read one memory with its content, links and version.", [.id]) { call in
+        try await withLinks(call.requiredName("id"), call.operations, call.caller)
+    }
+
+    static func withLinks(
+        _ id: String, _ operations: MemoryOperations, _ caller: Caller
+    ) async throws(OperationError) -> JSONValue {
+        let (memory, links) = try await operations.memory(id: id, caller).value
+        return versioned(memory).adding("links", .array(links.map(GraphTools.json)))
+    }
+
+    static let update = Tool(
+        "update", .replaces, "Change the given fields of a memory.",
+        [
+            .id, .text("title"), .text("content"), .tier, .namespace.rare, .texts("tags"), .priority, .confidence,
+            .text("expires_at", "RFC 3339.").rare, .object("metadata", "Replaces all of it.").rare, .version,
+        ]
+    ) { call in
+        let id = try call.requiredName("id")
+        var input = UpdateInput()
+        input.title = call.text("title").map(WrittenText.trimmed)
+        input.content = call.text("content")
+        input.tier = call.tier
+        input.namespace = call.text("namespace").map(WrittenText.trimmed)
+        input.tags = call.names("tags")
+        input.priority = call.integer("priority")
+        input.confidence = call.number("confidence")
+        input.expiresAt = try call.time("expires_at") ?? call.text("expires_at")
+        input.clearsExpiry = call.arguments["expires_at"]?.isNull ?? false
+        input.metadata = call.object("metadata").map { .object($0) }
+        let updated = try await call.operations.update(
+            id: id, input, expectedVersion: call.expectedVersion(), call.claimant)
+        return ["memory": versioned(updated.value), "updated": true]
+    }
+
+    static let delete = Tool("delete", .replaces, "Delete one memory for good.", [.id, .version.rare]) { call in
+        let result = try await call.operations.delete(
+            id: call.requiredName("id"), expectedVersion: call.expectedVersion(), call.claimant)
+        guard case .waitsForApproval(let id, let memoryID) = result.value else { return ["deleted": true] }
+        return waiting(.delete, id, memoryID)
+    }
+
+    static let promote = Tool(
+        "promote", .ensures,
+        "Make a memory permanent, or copy it to an ancestor namespace so that more agents find it.",
+        [.id, .text("to_namespace", "Copy it there, and leave its tier.")]
+    ) { call in
+        var (id, target) = (try call.requiredName("id"), call.name("to_namespace"))
+        if target != nil { id = try await call.operations.memory(id: id, call.caller).value.memory.id }
+        switch try await call.operations.promote(id: id, toNamespace: target, call.claimant).value {
+        case .waitsForApproval(let id, let memoryID): return waiting(.promote, id, memoryID)
+        case .done(let promoted):
+            guard let target else {
+                return ["id": .string(promoted), "mode": "tier", "promoted": true, "tier": "long"]
+            }
+            return [
+                "clone_id": .string(promoted), "mode": "vertical", "promoted": true, "source_id": .string(id),
+                "to_namespace": .string(target),
+            ]
+        }
+    }
+
+    private static func versioned(_ memory: Memory) -> JSONValue {
+        JSONValue.object(memory.jsonObject).adding("version", .number(memory.version))
+    }
+
+    private static func waiting(_ action: ActionKind, _ id: String, _ memoryID: String?) -> JSONValue {
+        let result: JSONValue = [
+            "action": .string(action.name), "pending_id": .string(id), "reason": "governance requires approval",
+            "status": "pending",
+        ]
+        return result.adding("memory_id", memoryID.map { .string($0) })
+    }
+}

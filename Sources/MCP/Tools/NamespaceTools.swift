@@ -1,0 +1,108 @@
+/// Namespaces, their standards, and the actions that a policy makes wait.
+import JSON
+import Operations
+
+enum NamespaceTools {
+    static let taxonomy = Tool(
+        "get_taxonomy", .reads, "Show the tree of namespaces with their counts, to learn where things are kept.",
+        [
+            .text("namespace_prefix"), .integer("depth").or(8).within(0, 8),
+            .limit(1_000, max: 10_000).with("minimum", 1),
+        ]
+    ) { call in
+        let tree = try await call.operations.taxonomy(
+            prefix: call.text("namespace_prefix"), depth: call.unsigned("depth"), limit: call.unsigned("limit"),
+            call.caller
+        ).value
+        return ["total_count": .count(tree.totalCount), "tree": tree.root.json, "truncated": .bool(tree.isTruncated)]
+    }
+
+    private static var policy: Property {
+        let level = Property.choice("", ["any", "registered", "owner", "approve"]).schema
+        let approver: JSONValue = ["description": #""human", {"agent": ID} or {"consensus": VOTES}."#]
+        return Property.object("governance", "Who may write, promote and delete; write is required.")
+            .with("properties", ["approver": approver, "delete": level, "promote": level, "write": level])
+    }
+
+    static let setStandard = Tool(
+        "namespace_set_standard", .replaces,
+        "Make a memory the standing rules of a namespace, or of all (*). Every recall there shows it.",
+        [.namespace.required, .id, .text("parent", "A namespace whose rules hold here too."), policy]
+    ) { call in
+        let (namespace, parent) = (try call.requiredName("namespace"), call.name("parent"))
+        let governance = call.arguments["governance"].flatMap { $0.isNull ? nil : $0 }
+        let id = try await call.operations.setStandard(
+            of: namespace, memoryID: call.requiredName("id"), parent: parent, governance: governance, call.claimant
+        ).value
+        let result: JSONValue = ["namespace": .string(namespace), "set": true, "standard_id": .string(id)]
+        return result.adding("parent", parent.map { .string($0) }).adding("governance", governance)
+    }
+
+    static let standard = Tool(
+        "namespace_get_standard", .reads, "Read the standing rules and the policy of a namespace.",
+        [.namespace.required, .flag("inherit", "Also those of its ancestors.")]
+    ) { call in
+        let namespace = try call.requiredName("namespace")
+        guard call.flag("inherit") else {
+            let found = try await call.operations.standard(of: namespace, call.caller).value
+            return found?.json ?? ["namespace": .string(namespace), "standard_id": .null]
+        }
+        let (chain, standards) = try await call.operations.inheritedStandards(of: namespace, call.caller).value
+        return JSONValue.counted("standards", standards.map(\.json)).adding("chain", .strings(chain))
+            .adding("namespace", .string(namespace))
+    }
+
+    static let clearStandard = Tool(
+        "namespace_clear_standard", .replaces, "Lift the rules and policy of a namespace. Their memory stays.",
+        [.namespace.required]
+    ) { call in
+        let namespace = try call.requiredName("namespace")
+        let wasSet = try await call.operations.clearStandard(of: namespace, call.claimant).value
+        return ["cleared": .bool(wasSet), "namespace": .string(namespace)]
+    }
+
+    static let pending = Tool(
+        "pending_list", .reads, "List the actions that a policy queued for approval, newest first.",
+        [.choice("status", ["pending", "approved", "rejected"], "All unless given."), .limit(100, max: 1_000)]
+    ) { call in
+        let page = try await call.operations.pending(
+            status: call.name("status"), limit: call.unsigned("limit"), before: nil, call.caller)
+        return try await call.list("pending", page.value) { $0.pendingAction($1) }
+    }
+
+    static let approve = Tool(
+        "pending_approve", .replaces, "Approve a queued action. It is carried out once it has the votes it needs.",
+        [.id]
+    ) { call in
+        let (id, caller) = (try call.requiredName("id"), call.claimant)
+        let approval: Approval
+        do throws(OperationError) { approval = try await call.operations.approve(id: id, caller).value } catch {
+            var failure = CallFailure(
+                error, rewording: [": only '": ": designated approver is '", ": voter '": ": consensus voter '"])
+            failure.description.replace("' may approve", with: "'; got '\(caller.claim ?? caller.name ?? "")'")
+            throw failure
+        }
+        switch approval {
+        case .executed(let memoryID, let decider):
+            return [
+                "approved": true, "decided_by": .string(decider), "executed": true, "id": .string(id),
+                "memory_id": .nullable(memoryID),
+            ]
+        case .voted(let votes, let quorum):
+            return [
+                "approved": false, "id": .string(id), "quorum": .count(quorum),
+                "reason": "consensus threshold not yet reached", "status": "pending", "votes": .count(votes),
+            ]
+        }
+    }
+
+    static let reject = Tool("pending_reject", .replaces, "Reject a queued action.", [.id]) { call in
+        let id = try call.requiredName("id")
+        do throws(OperationError) {
+            let decider = try await call.operations.reject(id: id, call.claimant).value
+            return ["decided_by": .string(decider), "id": .string(id), "rejected": true]
+        } catch {
+            throw CallFailure(error, rewording: ["or already decided": "or already decided: \(id)"])
+        }
+    }
+}

@@ -1,0 +1,80 @@
+/// One argument in the schema of a tool.
+///
+/// Schemas are kept plain, with one type each and `items` on every array, because clients drop tools with anything else.
+import JSON
+import Operations
+
+struct Property: Sendable {
+    let name: String
+    let type: String
+    private(set) var schema: JSONValue
+    private(set) var isRequired = false
+    /// The core profile takes it without showing it.
+    private(set) var isRare = false
+
+    private init(_ name: String, type: String, _ summary: String?) {
+        self.name = name
+        self.type = type
+        schema = JSONValue.object(JSONObject([("type", .string(type))])).adding(
+            "description", summary.map { .string($0) })
+    }
+
+    static func text(_ name: String, _ summary: String? = nil) -> Property { Property(name, type: "string", summary) }
+    static func object(_ name: String, _ summary: String? = nil) -> Property { Property(name, type: "object", summary) }
+    static func integer(_ name: String, _ summary: String? = nil) -> Property {
+        Property(name, type: "integer", summary)
+    }
+    static func number(_ name: String, _ summary: String? = nil) -> Property { Property(name, type: "number", summary) }
+
+    static func flag(_ name: String, _ summary: String? = nil) -> Property {
+        Property(name, type: "boolean", summary).or(false)
+    }
+
+    static func texts(_ name: String, _ summary: String? = nil) -> Property {
+        Property(name, type: "array", summary).with("items", ["type": "string"])
+    }
+
+    static func choice(_ name: String, _ values: [String], _ summary: String? = nil) -> Property {
+        text(name, summary).with("enum", .strings(values))
+    }
+
+    static func limit(_ fallback: Int, max: Int) -> Property {
+        integer("limit").or(.count(fallback)).with("maximum", .count(max))
+    }
+
+    static let id = text("id").required
+    static let namespace = text("namespace")
+    static let tier = choice("tier", Tier.allCases.map(\.name))
+    static let priority = integer("priority").within(1, 10)
+    static let confidence = number("confidence").within(0.0, 1.0).rare
+    static let format = choice("format", ["json", "toon", "toon_compact"]).or("toon_compact")
+    static let author = text("agent_id", "Only what this agent wrote.").rare
+    static let viewpoint = text("as_agent", "Only what is visible from this namespace.").rare
+    static let version = integer("expected_version", "From memory_get; fails if changed since.")
+    static let dryRun = flag("dry_run", "Only count.")
+    static let idempotencyKey = text("idempotency_key", "A retry with the same key takes effect once.").rare
+
+    var required: Property { changed { $0.isRequired = true } }
+    var rare: Property { changed { $0.isRare = true } }
+    func or(_ fallback: JSONValue) -> Property { with("default", fallback) }
+    func within(_ low: JSONValue, _ high: JSONValue) -> Property { with("minimum", low).with("maximum", high) }
+    func with(_ key: String, _ value: JSONValue) -> Property { changed { $0.schema = $0.schema.adding(key, value) } }
+
+    func accepts(_ value: JSONValue) -> Bool {
+        switch value {
+        case .string: type == "string"
+        case .bool: type == "boolean"
+        case .integer: type == "integer" || type == "number"
+        case .double, .unsigned: type == "number"
+        case .array(let members): type == "array" && members.allSatisfy { $0.stringValue != nil }
+        case .object: type == "object"
+        case .null: false
+        }
+    }
+
+    private func changed(_ change: (inout Property) -> Void) -> Property {
+        var property = self
+        change(&property)
+        return property
+    }
+}

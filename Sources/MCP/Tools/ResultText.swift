@@ -1,0 +1,92 @@
+/// The two texts that a result can be: TOON, a table that costs a model few tokens, and indented JSON.
+import JSON
+
+enum TOONTable: String {
+    case compact = "toon_compact"
+    case full = "toon"
+
+    private var columns: [String] {
+        switch self {
+        case .compact: ["id", "title", "tier", "namespace", "priority", "score", "tags", "agent_id"]
+        case .full:
+            [
+                "id", "title", "tier", "namespace", "priority", "confidence", "score", "access_count", "tags", "source",
+                "created_at", "updated_at", "metadata",
+            ]
+        }
+    }
+
+    func text(of result: JSONValue) -> String {
+        let facts = ["count", "mode", "tokens_used", "budget_tokens", "truncated"].compactMap { key in
+            result[key].map { "\(key):\(Self.cell($0))" }
+        }
+        var text = facts.isEmpty ? "" : facts.joined(separator: "|") + "\n"
+        if let standards = result["standards"]?.arrayValue ?? result["standard"].map({ [$0] }) {
+            text += Self.table("standards", ["id", "title", "content"], standards)
+        }
+        return text + Self.table("memories", columns, (result["memories"] ?? result["results"])?.arrayValue ?? [])
+    }
+
+    private static func table(_ name: String, _ columns: [String], _ rows: [JSONValue]) -> String {
+        var text = "\(name)[\(columns.joined(separator: "|"))]:\n"
+        for row in rows {
+            text +=
+                columns.map { cell($0 == "agent_id" ? row["metadata"]?[$0] : row[$0]) }.joined(separator: "|") + "\n"
+        }
+        return text
+    }
+
+    private static func cell(_ value: JSONValue?) -> String {
+        switch value {
+        case nil, .null: ""
+        case .bool(let isSet): isSet ? "1" : "0"
+        case .string(let text): escaped(text)
+        case .array(let members): escaped(members.compactMap(\.stringValue).joined(separator: ","))
+        case .object(let object): object.isEmpty ? "" : escaped(object.text)
+        case let number?: number.text
+        }
+    }
+
+    /// It goes by bytes, because a bar with a combining mark behind it is another `Character` and still ends a cell.
+    private static func escaped(_ text: String) -> String {
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(text.utf8.count + 8)
+        for byte in text.utf8 {
+            switch Unicode.Scalar(byte) {
+            case "\\", "|", ":": bytes += [UInt8(ascii: "\\"), byte]
+            case "\n": bytes += #"\n"#.utf8
+            case "\r": bytes += #"\r"#.utf8
+            default: bytes.append(byte)
+            }
+        }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+}
+
+extension JSONValue {
+    /// The text with sorted keys, one member a line, indented by two blanks.
+    public var pretty: String {
+        var bytes: [UInt8] = []
+        writePretty(to: &bytes, depth: 0)
+        return String(decoding: bytes, as: UTF8.self)
+    }
+
+    private func writePretty(to bytes: inout [UInt8], depth: Int) {
+        let members: [(key: String?, value: JSONValue)] =
+            objectValue?.members.map { ($0.key, $0.value) } ?? arrayValue?.map { (nil, $0) } ?? []
+        guard !members.isEmpty else {
+            bytes += encoded()
+            return
+        }
+        bytes += (objectValue == nil ? "[" : "{").utf8
+        for (place, member) in members.enumerated() {
+            bytes += (place == 0 ? "\n" : ",\n").utf8
+            bytes += repeatElement(0x20, count: 2 * depth + 2)
+            if let key = member.key { bytes += JSONValue.string(key).encoded() + ": ".utf8 }
+            member.value.writePretty(to: &bytes, depth: depth + 1)
+        }
+        bytes.append(0x0a)
+        bytes += repeatElement(0x20, count: 2 * depth)
+        bytes += (objectValue == nil ? "]" : "}").utf8
+    }
+}

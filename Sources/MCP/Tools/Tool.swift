@@ -1,0 +1,113 @@
+/// One row of the table of tools: what a model reads about it, and its handler. The operations check the rights.
+import JSON
+import Operations
+
+struct Tool: Sendable {
+    /// Clients decide by this whether to ask the person first.
+    enum Effect {
+        case reads
+        /// It only adds, and a repetition adds nothing.
+        case ensures
+        /// Every call adds something.
+        case adds
+        /// It can overwrite or remove.
+        case replaces
+        /// It removes whatever matches. An argument that is not understood would widen that, so it is refused.
+        case sweeps
+    }
+
+    let name: String
+    let effect: Effect
+    let summary: String
+    let properties: [Property]
+    let handler: @Sendable (ToolCall) async throws -> JSONValue
+
+    init(
+        _ name: String, _ effect: Effect, _ summary: String, _ properties: [Property] = [],
+        handler: @escaping @Sendable (ToolCall) async throws -> JSONValue
+    ) {
+        self.name = "memory_" + name
+        self.effect = effect
+        self.summary = summary
+        self.properties = properties + (effect == .reads ? [] : [.idempotencyKey])
+        self.handler = handler
+    }
+
+    /// They stand in the order of v0.6.3.
+    static let all: [Tool] = [
+        MemoryTools.store, FindingTools.recall, FindingTools.search, FindingTools.list, NamespaceTools.taxonomy,
+        FindingTools.checkDuplicate, GraphTools.registerEntity, GraphTools.entity, GraphTools.timeline,
+        GraphTools.invalidate, GraphTools.walk, MemoryTools.delete, MemoryTools.promote, LifecycleTools.forget,
+        InfoTools.stats, MemoryTools.update, MemoryTools.get, GraphTools.link, GraphTools.links,
+        LifecycleTools.consolidate, InfoTools.capabilities, InfoTools.expandQuery, InfoTools.autoTag,
+        InfoTools.detectContradiction, LifecycleTools.archived, LifecycleTools.restore, LifecycleTools.purge,
+        LifecycleTools.archiveStats, LifecycleTools.collect, FindingTools.startSession, NamespaceTools.setStandard,
+        NamespaceTools.standard, NamespaceTools.clearStandard, NamespaceTools.pending, NamespaceTools.approve,
+        NamespaceTools.reject, AgentTools.register, AgentTools.agents, AgentTools.notify, AgentTools.inbox,
+        AgentTools.subscribe, AgentTools.unsubscribe, AgentTools.subscriptions,
+    ]
+    static let named = Dictionary(uniqueKeysWithValues: all.map { ($0.name, $0) })
+    private static let core: [Tool] = [
+        MemoryTools.store, FindingTools.recall, FindingTools.search, FindingTools.list, MemoryTools.get,
+        MemoryTools.update, MemoryTools.delete,
+    ]
+
+    func isIn(_ profile: Offer.Profile) -> Bool { profile == .full || Self.core.contains { $0.name == name } }
+
+    func json(_ profile: Offer.Profile) -> JSONValue {
+        let shown = properties.filter { profile == .full || !$0.isRare }
+        let required = shown.filter(\.isRequired).map(\.name)
+        let schema: JSONValue = [
+            "properties": .object(JSONObject(shown.map { ($0.name, $0.schema) })), "type": "object",
+        ]
+        let annotations: JSONValue = [
+            "destructiveHint": .bool(effect == .replaces || effect == .sweeps),
+            "idempotentHint": .bool(effect != .adds),
+            "openWorldHint": false, "readOnlyHint": .bool(effect == .reads),
+        ]
+        return [
+            "annotations": annotations, "description": .string(summary),
+            "inputSchema": schema.adding("required", required.isEmpty ? nil : .strings(required)),
+            "name": .string(name),
+        ]
+    }
+
+    /// Returns the text of the result.
+    func run(_ asked: ToolCall) async throws -> String {
+        var call = asked
+        if effect == .sweeps {
+            try refuseWhatIsNotUnderstood(call.arguments)
+        } else if effect != .reads, call.flag("dry_run") {
+            throw CallFailure("\(name) has no dry_run; nothing was done")
+        }
+        call.caller.idempotency = effect == .reads ? nil : try idempotency(call)
+        call.caller.asAgent = call.name("as_agent")
+        let result = try await handler(call)
+        guard properties.contains(where: { $0.name == "format" }), let table = call.table else { return result.pretty }
+        return table.text(of: result)
+    }
+
+    /// The digest leaves out the message around the arguments, because a repeated call has another JSON-RPC id.
+    private func idempotency(_ call: ToolCall) throws(CallFailure) -> Idempotency? {
+        var arguments = call.arguments
+        let given = arguments[Property.idempotencyKey.name].flatMap { $0.isNull || $0 == "" ? nil : $0 }
+        arguments[Property.idempotencyKey.name] = nil
+        guard let key = given.map({ $0.stringValue ?? $0.text }) ?? call.caller.idempotency?.key else { return nil }
+        guard key.utf8.count <= 128, key.utf8.allSatisfy(ASCII.isVisible) else {
+            throw CallFailure("idempotency_key must be 1 to 128 visible ASCII characters")
+        }
+        return Idempotency(key: key, requestDigest: SHA256Digest.of(Array((name + arguments.text).utf8)))
+    }
+
+    private func refuseWhatIsNotUnderstood(_ arguments: JSONObject) throws(CallFailure) {
+        for member in arguments.members where member.key != Property.idempotencyKey.name {
+            guard let property = properties.first(where: { $0.name == member.key }) else {
+                let known = properties.map(\.name).joined(separator: ", ")
+                throw CallFailure("unknown argument '\(Validation.shortened(member.key))'; \(name) takes \(known)")
+            }
+            guard property.accepts(member.value) else {
+                throw CallFailure("\(member.key) must be of type \(property.type), or be left out; nothing was removed")
+            }
+        }
+    }
+}

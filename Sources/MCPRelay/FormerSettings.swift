@@ -1,0 +1,48 @@
+/// What the environment and `~/.config/ai-memory/config.toml` of v0.6.3 say about its database and its language model.
+import Foundation
+import Intake
+import MCP
+import PersonalNode
+
+public struct FormerSettings {
+    private static let databaseDefault = "ai-memory.db"
+
+    private let environment: [String: String]
+    private let isCalledByFormerName: Bool
+    private var texts: [String: String] = [:]
+
+    /// - Parameter isCalledByFormerName: only then is the file read, and a database looked for that nobody named.
+    public init(_ environment: [String: String], isCalledByFormerName: Bool) {
+        self.environment = environment.filter { !$0.value.isEmpty }
+        self.isCalledByFormerName = isCalledByFormerName
+        guard isCalledByFormerName, environment["AI_MEMORY_NO_CONFIG"] == nil,
+            let data = FileManager.default.contents(
+                atPath: PersonalDirectory.home(environment) + "/.config/ai-memory/config.toml")
+        else { return }
+        // The three keys of interest are plain strings above the first table.
+        let lines = String(decoding: WrittenText.utf8(Array(data)), as: UTF8.self).split(whereSeparator: \.isNewline)
+        for line in lines.map({ WrittenText.trimmed(String($0)) }).prefix(while: { !$0.hasPrefix("[") }) {
+            let sides = line.split(separator: "=", maxSplits: 1).map { WrittenText.trimmed(String($0)) }
+            guard sides.count == 2, let quote = sides[1].first, quote == "\"" || quote == "'" else { continue }
+            texts[sides[0]] = String(sides[1].dropFirst().prefix { $0 != quote })
+        }
+    }
+
+    public func database(flag: String?) -> String? {
+        var path = flag ?? environment["AI_MEMORY_DB"]
+        if isCalledByFormerName, path == nil || path == Self.databaseDefault {
+            path = texts["db"] ?? Self.databaseDefault
+        }
+        // Clients start their servers without a shell.
+        guard let path, path.hasPrefix("~/"), !FileManager.default.fileExists(atPath: path) else { return path }
+        return PersonalDirectory.home(environment) + path.dropFirst()
+    }
+
+    public func languageModel(for tier: Offer.FeatureTier?) -> LanguageModel? {
+        guard tier == .smart || tier == .autonomous else { return nil }
+        return LanguageModel(
+            url: environment["MNEME_OLLAMA_URL"] ?? texts["ollama_url"] ?? "http://localhost:11434",
+            name: environment["MNEME_LLM_MODEL"] ?? texts["llm_model"] ?? (tier == .smart ? "gemma4:e2b" : "gemma4:e4b")
+        )
+    }
+}

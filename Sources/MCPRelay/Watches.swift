@@ -1,0 +1,87 @@
+/// The resources that a session watches. One position in the cluster's stream of changes serves all of them, and it
+/// outlasts any node.
+import JSON
+import MCP
+
+actor Watches {
+    enum Key: Hashable {
+        /// By the id of its request.
+        case listen(JSONValue)
+        /// By its address.
+        case resource(JSONValue)
+    }
+
+    private let streams: StandardStreams
+    private let makeLink: @Sendable () -> NodeLink
+    private var watches: [Key: (request: RPCMessage, notices: Notices)] = [:]
+    private var position = JSONValue.null
+    private var polling: Task<Void, Never>?
+
+    init(streams: StandardStreams, makeLink: @escaping @Sendable () -> NodeLink) {
+        self.streams = streams
+        self.makeLink = makeLink
+    }
+
+    private var uris: Set<String> { Set(watches.values.flatMap(\.notices.uris)) }
+
+    /// - Returns: the result, when nothing could be granted and the listen is over at once.
+    func listen(_ request: RPCMessage, asking link: NodeLink) async throws -> JSONValue? {
+        let notices = try Notices(request)
+        guard !notices.uris.isEmpty else {
+            await streams.send(notices.acknowledgement)
+            return notices.end
+        }
+        try await add(.listen(request.id ?? .null), request, notices, link)
+        return nil
+    }
+
+    func subscribe(_ request: RPCMessage, asking link: NodeLink) async throws {
+        try await add(.resource(request.parameters["uri"] ?? .null), request, Notices(request), link)
+    }
+
+    func remove(_ key: Key) {
+        watches[key] = nil
+        if watches.isEmpty { polling?.cancel() }
+    }
+
+    /// Returns the listens with the results that end them.
+    func endAll() -> [(RPCMessage, JSONValue)] {
+        defer { for key in watches.keys { remove(key) } }
+        return watches.values.filter(\.request.isStateless).map { ($0.request, $0.notices.end) }
+    }
+
+    private func add(_ key: Key, _ request: RPCMessage, _ notices: Notices, _ link: NodeLink) async throws {
+        guard watches.count < Notices.urisMax, uris.union(notices.uris).count <= Notices.urisMax else {
+            throw Notices.tooMany
+        }
+        if watches.isEmpty { position = try await link.ask(Notices.method, [:])["last"] ?? .null }
+        // A question that is under way lacks the new addresses, and must not move the position past their changes.
+        polling?.cancel()
+        await polling?.value
+        if request.isStateless { await streams.send(notices.acknowledgement) }
+        watches[key] = (request, notices)
+        polling = Task { await poll() }
+    }
+
+    private func poll() async {
+        let link = makeLink()
+        while !Task.isCancelled {
+            let result: JSONValue
+            do {
+                try await Task.sleep(for: Notices.interval)
+                result = try await link.ask(Notices.method, ["after": position, "uris": .strings(uris.sorted())])
+            } catch {
+                // The position stays, so nothing is missed. The pause keeps a node that cannot start from being hammered.
+                do { try await Task.sleep(for: .seconds(2)) } catch { break }
+                continue
+            }
+            position = result["last"] ?? position
+            for uri in result["updated"]?.arrayValue?.compactMap(\.stringValue) ?? [] {
+                for (key, watch) in watches where watch.notices.uris.contains(uri) && watches[key] != nil {
+                    await streams.send(watch.notices.updated(uri))
+                }
+            }
+        }
+        await link.close()
+    }
+}

@@ -1,0 +1,55 @@
+/// What the stream of changes names after a position, for those who only need to know what to read again.
+
+public struct ChangedNames: Sendable {
+    public var memoryIDs = Set<String>()
+    public var namespaces = Set<String>()
+    /// The namespaces whose standard was set or cleared.
+    public var standards = Set<String>()
+    public var hasRemovals = false
+    /// There were more changes than are kept or looked at, so anything may have changed.
+    public var isIncomplete = false
+    /// The position to ask from next, on any node.
+    public var last: Int64
+
+    public var isEmpty: Bool { !isIncomplete && memoryIDs.isEmpty && standards.isEmpty }
+
+    fileprivate mutating func add(_ change: Change) {
+        switch change.kind {
+        case .stored, .restored, .deleted, .archived, .expired:
+            memoryIDs.insert(change.id)
+            namespaces.formUnion([change.other, change.before?.namespace].compactMap { $0 })
+            if change.kind != .stored, change.kind != .restored { hasRemovals = true }
+        case .linked, .unlinked, .invalidated: memoryIDs.formUnion([change.id, change.other ?? change.id])
+        case .standardSet, .standardCleared: standards.insert(change.id)
+        case .queued, .voted, .decided, .purged, .aliased: break
+        }
+    }
+}
+
+extension MemoryOperations {
+    private static let changesMax = 1_000
+
+    /// - Parameter position: `last` of the answer before; nil begins now.
+    public func changed(after position: Int64?, _ caller: Caller) async throws(OperationError) -> Stamped<ChangedNames>
+    {
+        try await query("changes", caller) { (reader, _) throws(StoreError) in
+            let page = try reader.changes(after: position ?? .max, limit: Self.changesMax)
+            var names = ChangedNames(last: page.last)
+            // A position from the future belongs to a store that was replaced.
+            names.isIncomplete = page.hasGap || page.changes.count == Self.changesMax || position ?? 0 > page.last
+            for change in page.changes { names.add(change) }
+            return names
+        }
+    }
+
+    public func namespacesWithStandard(_ caller: Caller) async throws(OperationError) -> Stamped<[String]> {
+        try await query("standard names", caller) { (reader, _) throws(StoreError) in
+            var names: [String] = []
+            while true {
+                let page = try reader.standardBindings(after: names.last ?? "", limit: PageLimits.rowsMax)
+                if page.isEmpty { return names }
+                names += page.map(\.namespace)
+            }
+        }
+    }
+}

@@ -1,0 +1,110 @@
+/// `mneme mcp` between clients that misbehave and nodes that go away.
+import ClusterTools
+import Foundation
+import Harness
+import JSON
+import Testing
+
+@Suite(.serialized) struct RelayTests {
+    private static func store(_ title: String, _ content: String = "c") -> JSONValue {
+        ["arguments": ["content": .string(content), "title": .string(title)], "name": "memory_store"]
+    }
+
+    @Test func `all 43 tools answer on stdio and HTTP, on one node and on three`() async throws {
+        try await Person.run { person in
+            let script = URL(fileURLWithPath: #filePath + "/../../../MCPSession/session.py").standardized.path
+            let session = try ChildProcess(
+                executable: "python3", arguments: [script, RealCluster.executable, "plain"], outputPath: person.log)
+            defer { session.send(SIGKILL) }
+            let (exit, output) = (
+                await session.exited(within: .seconds(300)), try String(contentsOfFile: person.log, encoding: .utf8)
+            )
+            #expect(exit == .code(0), "\(output)")
+        }
+    }
+
+    @Test func `forty calls at once are answered in order, also after the input has ended`() async throws {
+        try await Person.run { person in
+            let agent = try person.agent()
+            await agent.send("initialize", ["clientInfo": ["name": "My Editor!"]])
+            for _ in 0..<40 { await agent.send("tools/call", Self.store("same")) }
+            await agent.send(Array(#"{"jsonrpc":"2.0","id":"#.utf8))
+            agent.closeInput()
+            for id in 1...41 {
+                let reply = try await agent.receive()
+                #expect(reply["id"]?.integerValue == id && reply.text.contains("duplicate") == (id > 2))
+                #expect(id == 1 || reply.text.contains("ai:My-Editor@"))
+            }
+            #expect(try await agent.receive()["error"]?["code"] == -32_700)
+            #expect(await agent.ended() == .code(0))
+        }
+    }
+
+    @Test func `the session goes on after bytes that are no text and lines that are too long`() async throws {
+        try await Person.run { person in
+            let agent = try person.agent()
+            await agent.send([0x0d, 0x0a, 0x22, 0xff, 0x22, 0x0a] + [UInt8](repeating: 0x78, count: 17 << 20) + [0x0a])
+            for _ in 0..<2 { #expect(try await agent.receive()["error"]?["code"] == -32_700) }
+            let id = await agent.send("tools/call", Self.store("t", String(repeating: "x", count: 3 << 20)))
+            let reply = try await agent.receive()
+            #expect(reply["id"] == id && reply.text.contains("content exceeds max size"))
+            #expect(try await agent.call("stats")["total"] == 0)
+        }
+    }
+
+    @Test func `a client that never reads holds up no other`() async throws {
+        try await Person.run { person in
+            let silent = try person.agent()
+            let id =
+                try await silent.call("store", ["content": .string(SingleNode.noise(60_000)), "title": "t"])["id"]
+                ?? .null
+            for _ in 0..<100 { await silent.send("tools/call", ["arguments": ["id": id], "name": "memory_get"]) }
+            #expect(try await person.agent().call("delete", ["id": id])["deleted"] == true)
+            #expect(try await silent.receive()["id"] == 2)
+        }
+    }
+
+    @Test func `a cancelled call is never answered, and the next does not wait for it`() async throws {
+        try await Person.run { person in
+            let agent = try person.agent([RealCluster.executable, "mcp", "--timeout", "3600"])
+            try await agent.call("stats")
+            let node = try await person.processID()
+            kill(node, SIGSTOP)
+            defer { kill(node, SIGCONT) }
+            for delay in [200, 200, 0] {
+                let slow = await agent.send("tools/call", Self.store("t"))
+                try await Task.sleep(for: .milliseconds(delay))
+                await agent.send(
+                    Array(
+                        #"{"jsonrpc":"2.0","method":"notifications/cancelled","params":{"requestId":\#(slow.text)}}\#n"#
+                            .utf8))
+                let next = await agent.send("ping")
+                #expect(try await agent.receive()["id"] == next)
+            }
+        }
+    }
+
+    @Test func `calls and notices go on when their node freezes, and doubt is named when all do`() async throws {
+        try await RealCluster.run(nodes: 3) { real in
+            try await Person.run { person in
+                let words = [
+                    RealCluster.executable, "mcp", "--endpoints",
+                    real.client.endpoints.map(\.description).joined(separator: ","),
+                ]
+                let (writer, watcher) = try (person.agent(words), person.agent(words))
+                try await writer.call("gc")
+                await watcher.send("resources/subscribe", ["uri": "memory://namespaces/global"])
+                #expect(try await watcher.receive()["result"] == [:])
+                real.cluster.child(0)?.send(SIGSTOP)
+                defer { real.cluster.signalAll(SIGCONT) }
+                #expect(try await writer.call("store", ["content": "c", "title": "t"])["duplicate"] == nil)
+                #expect(try await watcher.receive()["params"]?["uri"] == "memory://namespaces/global")
+                real.cluster.signalAll(SIGSTOP)
+                let error = await #expect(throws: HarnessError.self) {
+                    try await person.agent(words + ["--timeout", "1"]).call("gc")
+                }
+                #expect(error?.description.contains("may have taken effect; repeat it with idempotency_key") == true)
+            }
+        }
+    }
+}

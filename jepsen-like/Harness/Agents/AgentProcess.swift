@@ -1,0 +1,103 @@
+/// One `mneme mcp` process, spoken to as an MCP client does: by lines over two pipes.
+import ClusterTools
+import Foundation
+import JSON
+import Synchronization
+
+public final class AgentProcess: Sendable {
+    private static let patienceMilliseconds: Int32 = 60_000
+
+    public let child: ChildProcess
+    private let input: Mutex<Int32>
+    private let output: Int32
+    private let unread = Mutex<[UInt8]>([])
+    private let lastID = Atomic(0)
+    /// The pipes block, so they are used on a thread apart from the tasks.
+    private let queue = DispatchQueue(label: "agent")
+
+    /// The variables of a person who has only this home, whatever the harness itself was given.
+    public static func environment(home: String) -> [String: String] {
+        [
+            "HOME": home, "XDG_DATA_HOME": "", "MNEME_ENDPOINTS": "", "AI_MEMORY_DB": "", "AI_MEMORY_AGENT_ID": "",
+            "MNEME_EMBEDDINGS": "off", "MNEME_IDLE_SECONDS": "20",
+        ]
+    }
+
+    /// - Parameter log: takes its standard error.
+    public init(_ command: [String], environment: [String: String], log: String) throws {
+        signal(SIGPIPE, SIG_IGN)
+        var (down, up): ([Int32], [Int32]) = ([0, 0], [0, 0])
+        guard pipe(&down) == 0, pipe(&up) == 0 else { throw HarnessError("cannot make a pipe") }
+        defer { for end in [down[0], up[1]] { close(end) } }
+        child = try ChildProcess(
+            executable: command[0], arguments: Array(command.dropFirst()), outputPath: log, environment: environment,
+            input: down[0], output: up[1])
+        input = Mutex(down[1])
+        output = up[0]
+    }
+
+    deinit {
+        child.send(SIGKILL)
+        closeInput()
+        close(output)
+    }
+
+    public func closeInput() { _ = input.withLock { close(exchange(&$0, with: -1)) } }
+
+    /// A process that has died shows in `receive`.
+    public func send(_ bytes: [UInt8]) async {
+        await aside {
+            var rest = bytes[...]
+            while !rest.isEmpty {
+                let count = rest.withUnsafeBytes { write(self.input.withLock { $0 }, $0.baseAddress, $0.count) }
+                if count < 0 { return }
+                rest = rest.dropFirst(count)
+            }
+        }
+    }
+
+    /// Returns the id of the request.
+    @discardableResult public func send(_ method: String, _ parameters: JSONValue = [:]) async -> JSONValue {
+        let id = JSONValue.integer(Int64(lastID.add(1, ordering: .relaxed).newValue))
+        let message: JSONValue = ["id": id, "jsonrpc": "2.0", "method": .string(method), "params": parameters]
+        await send(message.encoded() + [0x0a])
+        return id
+    }
+
+    /// - Throws: when the output ends, stays silent for a minute, or is no JSON.
+    public func receive() async throws -> JSONValue {
+        guard let line = await aside({ self.unread.withLock { self.readLine(&$0) } }) else {
+            throw HarnessError("process \(child.processID) ended or fell silent", isFinding: true)
+        }
+        return try JSONValue.parse(line)
+    }
+
+    /// Returns the JSON that the tool answered, and throws its failure.
+    @discardableResult public func call(_ tool: String, _ arguments: JSONValue = [:]) async throws -> JSONValue {
+        let id = await send("tools/call", ["arguments": arguments, "name": .string("memory_" + tool)])
+        let reply = try await receive()
+        let text = reply["result"]?["content"]?.arrayValue?.first?["text"]?.stringValue
+        guard let text, reply["id"] == id, reply["result"]?["isError"] == nil else {
+            throw HarnessError(text ?? reply.text, isFinding: true)
+        }
+        return try JSONValue.parse(text)
+    }
+
+    private func readLine(_ unread: inout [UInt8]) -> [UInt8]? {
+        var buffer = [UInt8](repeating: 0, count: 64 << 10)
+        while true {
+            if let end = unread.firstIndex(of: 0x0a) {
+                defer { unread.removeSubrange(...end) }
+                return Array(unread[..<end])
+            }
+            var entry = pollfd(fd: output, events: Int16(POLLIN), revents: 0)
+            let count = poll(&entry, 1, Self.patienceMilliseconds) > 0 ? read(output, &buffer, buffer.count) : 0
+            guard count > 0 else { return nil }
+            unread += buffer[..<count]
+        }
+    }
+
+    private func aside<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {
+        await withCheckedContinuation { done in queue.async { done.resume(returning: work()) } }
+    }
+}

@@ -1,0 +1,162 @@
+/// Many agents of one person start in the same instant on an empty directory and store, while they and their node are killed.
+///
+/// Each title is stored once, so an answer that says `duplicate` proves that a retry took effect twice. Half of the agents
+/// bring keys of their own, which must also hold across their own death; the others rely on those of `mneme mcp`.
+import Client
+import ClusterTools
+import Foundation
+import JSON
+import Synchronization
+
+public final class AgentsCase: Sendable {
+    /// So often each agent is killed, and so often the node.
+    private static let killsEach = 3
+    /// No account has these numbers on a usual machine.
+    private static let otherUsers: [uid_t] = [64_001, 64_002]
+
+    private let executable: String
+    private let agents: Int
+    private let memories: Int
+    private let seed: UInt64
+    private let directory: TemporaryDirectory
+    private let kills = Mutex((agents: 0, nodes: 0))
+
+    /// - Parameter memories: of each agent.
+    public init(executable: String, agents: Int, memories: Int, seed: UInt64) throws {
+        self.executable = executable
+        self.agents = agents
+        self.memories = memories
+        self.seed = seed
+        directory = try TemporaryDirectory(prefix: "mneme-agents")
+    }
+
+    private var home: String { directory.path + "/first" }
+    private var socket: Endpoint { Endpoint(socketPath: home + "/.local/share/mneme/node.sock") }
+
+    /// Returns what was seen. The nodes end with their directories.
+    /// - Throws: the first promise that was broken; then the directory stays.
+    public func run() async throws -> String {
+        let users: String
+        do {
+            let acknowledged = try await withThrowingTaskGroup(of: [String: String].self) { group in
+                for number in 0..<agents {
+                    let first = try start([executable, "mcp"], home: home)
+                    group.addTask { try await self.store(as: number, with: first) }
+                }
+                return try await group.reduce(into: [String: String]()) { $0.merge($1) { first, _ in first } }
+            }
+            users = try await checkOtherUsers()
+            try await check(acknowledged)
+        } catch {
+            throw HarnessError("\(error); logs and data are in \(directory.path)", isFinding: true)
+        }
+        _ = try await start([executable, "personal", "stop"], home: home).ended()
+        try directory.remove()
+        let (agentKills, nodeKills) = kills.withLock { $0 }
+        guard nodeKills > 0 else { throw HarnessError("the node was never there to be killed") }
+        return
+            "\(agents * memories) memories, none lost or doubled; \(agentKills) kills of agents, \(nodeKills) of the node; \(users)"
+    }
+
+    private func start(_ command: [String], home: String) throws -> AgentProcess {
+        try AgentProcess(
+            command, environment: AgentProcess.environment(home: home), log: directory.path + "/agents.log")
+    }
+
+    /// Returns the titles by their ids.
+    private func store(as number: Int, with first: AgentProcess) async throws -> [String: String] {
+        var (agent, dice, titles) = (first, Dice(seed: seed, stream: "agent \(number)"), [String: String]())
+        var deaths = Set((0..<memories).shuffled(using: &dice).prefix(Self.killsEach))
+        // One of these may be the process that is starting the node.
+        if number < 3 { deaths.insert(0) }
+        for step in 0..<memories {
+            let (title, hasKey) = ("note-\(number)-\(step)", number.isMultiple(of: 2))
+            let arguments: JSONValue = [
+                "content": .string("text of \(title)"), "idempotency_key": hasKey ? .string(title) : .null,
+                "title": .string(title),
+            ]
+            if deaths.contains(step) {
+                await agent.send("tools/call", ["arguments": arguments, "name": "memory_store"])
+                await pause(dice.wait(meanMilliseconds: step == 0 ? 100 : 3))
+                agent.child.send(SIGKILL)
+                kills.withLock { $0.agents += 1 }
+                agent = try start([executable, "mcp"], home: home)
+            }
+            let stored = try await agent.call("store", arguments)
+            guard stored["duplicate"] == nil || (deaths.contains(step) && !hasKey) else {
+                throw HarnessError("\(title) took effect twice")
+            }
+            titles[stored["id"]?.stringValue ?? ""] = title
+            if number == 0, (step + 1).isMultiple(of: max(1, memories / (Self.killsEach + 1))) { try await killNode() }
+        }
+        return titles
+    }
+
+    private func killNode() async throws {
+        guard let id = try await ask("/personal")["pid"]?.integerValue, id > 1, kill(pid_t(id), SIGKILL) == 0 else {
+            return
+        }
+        kills.withLock { $0.nodes += 1 }
+    }
+
+    private func ask(_ target: String) async throws -> JSONValue {
+        let answer = try await MemoryClient(endpoints: [socket]).send(ClientRequest(method: "GET", target: target))
+        return try JSONValue.parse(answer.response.bodyBytes)
+    }
+
+    private func check(_ acknowledged: [String: String]) async throws {
+        try await start([executable, "mcp"], home: home).call("stats")
+        let rows = try await ask("/api/v1/export")["memories"]?.arrayValue ?? []
+        guard rows.count == agents * memories else {
+            throw HarnessError("\(rows.count) of \(agents * memories) memories are there")
+        }
+        for row in rows {
+            let title = acknowledged[row["id"]?.stringValue ?? ""] ?? ""
+            guard row["title"] == .string(title), row["content"] == .string("text of \(title)") else {
+                throw HarnessError("nobody stored this: \(row.text)")
+            }
+        }
+    }
+
+    /// Only root can act as other users. Anybody else gives them other homes, and relies on the socket's mode.
+    private func checkOtherUsers() async throws -> String {
+        try await start([executable, "mcp"], home: home).call("stats")
+        var status = stat()
+        guard stat(socket.host, &status) == 0, status.st_mode & 0o777 == 0o600 else {
+            throw HarnessError("the socket's mode is not 0600")
+        }
+        // Everything above the node's own directory is opened, so that it alone keeps the others out.
+        for path in [directory.path, home, home + "/.local", home + "/.local/share"] { chmod(path, 0o755) }
+        let (isRoot, copy) = (geteuid() == 0, directory.path + "/mneme")
+        try FileManager.default.copyItem(
+            atPath: URL(fileURLWithPath: executable).resolvingSymlinksInPath().path, toPath: copy)
+        for user in Self.otherUsers {
+            let own = "\(directory.path)/user-\(user)"
+            guard mkdir(own, 0o755) == 0, !isRoot || chown(own, user, user) == 0 else {
+                throw HarnessError("cannot make \(own)")
+            }
+            let mneme = (isRoot ? ["setpriv", "--reuid=\(user)", "--regid=\(user)", "--clear-groups"] : []) + [copy]
+            let agent = try start(mneme + ["mcp"], home: own)
+            try await agent.call("store", ["content": "mine", "title": .string("of \(user)")])
+            guard try await agent.call("stats")["total"] == 1 else {
+                throw HarnessError("user \(user) sees the memories of others")
+            }
+            _ = try await start(mneme + ["personal", "stop"], home: own).ended()
+            guard isRoot else { continue }
+            for words in [["list", "--endpoints", "\(socket)"], ["personal", "stop"]]
+            where try await start(mneme + words, home: home).ended() != .code(1) {
+                throw HarnessError("user \(user) can run `\(words[0])` on the node of another")
+            }
+        }
+        return isRoot ? "two other users are kept apart" : "two other homes are kept apart (other users take root)"
+    }
+}
+
+extension AgentProcess {
+    /// Closes the input and waits a minute at most.
+    public func ended() async -> ChildExit? {
+        closeInput()
+        defer { withExtendedLifetime(self) {} }
+        return await child.exited(within: .seconds(60))
+    }
+}

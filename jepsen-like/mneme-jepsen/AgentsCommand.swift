@@ -1,0 +1,28 @@
+/// `mneme-jepsen agents` plays `AgentsCase`.
+import ArgumentParser
+import ClusterTools
+import Harness
+
+struct AgentsCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "agents", abstract: "Start many `mneme mcp` on one empty directory, and kill them and their node.")
+
+    @OptionGroup var common: CommonOptions
+    @Option(help: "Processes, 1 to 50.") var agents = 10
+    @Option(help: "Memories that each of them stores, 10 to 2000.") var memories = 1_000
+
+    func run() async throws {
+        guard (1...50).contains(agents), (10...2_000).contains(memories) else {
+            throw ValidationError("--agents must be 1 to 50, and --memories 10 to 2000")
+        }
+        let options = try common.runOptions(workload: "agents", faults: [], seed: common.freshSeed(), name: "agents")
+        let scenario = try AgentsCase(
+            executable: options.executable, agents: agents, memories: memories, seed: options.seed)
+        do {
+            print("held: \(try await scenario.run())")
+        } catch let error as HarnessError where error.isFinding {
+            print("BROKEN with --seed \(options.seed): \(error)")
+            throw ExitCode.broken
+        }
+    }
+}
