@@ -20,7 +20,8 @@ enum InfoRoutes {
             [
                 "embedder_ready": .bool(call.operations.vectorModel != nil),
                 "federation_enabled": .bool(call.operations.peers != nil),
-                "service": "ai-memory", "status": isHealthy ? "ok" : "error", "version": .string(Capabilities.compatibleVersion),
+                "service": "ai-memory", "status": isHealthy ? "ok" : "error",
+                "version": .string(Capabilities.compatibleVersion),
             ])
     }
 

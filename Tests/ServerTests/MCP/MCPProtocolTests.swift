@@ -144,7 +144,7 @@ struct MCPProtocolTests {
         let all = await events.reduce([String]()) { $0 + [$1] }
         try #require(all.count == 2)
         #expect(
-            all[0].contains(#"subscriptionId":7},"uri":"memory://namespaces/b""#)
+            all[0].contains("subscriptionId\":7},\"uri\":\"memory://namespaces/b\"")
                 && all[1].contains(#""id":7,"result""#))
     }
 }

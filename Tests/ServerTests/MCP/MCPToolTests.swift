@@ -73,7 +73,8 @@ struct MCPToolTests {
 
     @Test func `random arguments end in a result or a worded failure, and write only with the right to`() async throws {
         let values = try JSONValue.parse(
-            #"["a","a","b","ai:x","related_to","mid"," ","\u0000","*","2026-01-01",0,1,-1,9223372036854775807,1e308,true,null,[],["a","b"],{}]"#
+            #"["a","a","b","ai:x","related_to","mid"," ","\u0000","*","2026-01-01","#
+                + #"0,1,-1,9223372036854775807,1e308,true,null,[],["a","b"],{}]"#
         )
         var dice = Dice(seed: 24)
         for rights in [Access.read, .all] {
@@ -97,7 +98,8 @@ struct MCPToolTests {
 
     @Test func `cells of a table are escaped, and numbers keep their form`() throws {
         let result = try JSONValue.parse(
-            #"{"count":1,"mode":"keyword","memories":[{"id":"m","title":"a\\|\u0301:\r\n","confidence":1.0,"tags":["x","y"],"metadata":{"k":1}}]}"#
+            #"{"count":1,"mode":"keyword","memories":[{"id":"m","title":"a\\|\u0301:\r\n","confidence":1.0,"#
+                + #""tags":["x","y"],"metadata":{"k":1}}]}"#
         )
         let lines = TOONTable.full.text(of: result).split(separator: "\n").map(String.init)
         #expect(lines[0] == "count:1|mode:keyword")

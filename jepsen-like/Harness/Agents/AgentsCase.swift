@@ -1,4 +1,4 @@
-/// Many agents of one person start in the same instant on an empty directory and store, while they and their node are killed.
+/// Many agents of one person start at once on an empty directory and store, while they and their node are killed.
 ///
 /// Each title is stored once, so an answer that says `duplicate` proves that a retry took effect twice. Half of the agents
 /// bring keys of their own, which must also hold across their own death; the others rely on those of `mneme mcp`.
@@ -55,7 +55,8 @@ public final class AgentsCase: Sendable {
         let (agentKills, nodeKills) = kills.withLock { $0 }
         guard nodeKills > 0 else { throw HarnessError("the node was never there to be killed") }
         return
-            "\(agents * memories) memories, none lost or doubled; \(agentKills) kills of agents, \(nodeKills) of the node; \(users)"
+            "\(agents * memories) memories, none lost or doubled; "
+            + "\(agentKills) kills of agents, \(nodeKills) of the node; \(users)"
     }
 
     private func start(_ command: [String], home: String) throws -> AgentProcess {
