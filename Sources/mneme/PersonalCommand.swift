@@ -46,7 +46,7 @@ struct PersonalCommand: ParsableCommand {
         static let configuration = CommandConfiguration(shouldDisplay: false)
         private static let idleSecondsDefault: UInt32 = 300
         /// Segments are allocated ahead, and a laptop should not pay a server's room for a few notes.
-        private static let segmentBytes = 8 << 20
+        private static let segmentBytes = 16 << 20
 
         @Argument var directory: String
 

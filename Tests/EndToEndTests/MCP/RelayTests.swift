@@ -40,6 +40,19 @@ import Testing
         }
     }
 
+    @Test func `a key holds when its client comes back as another process`() async throws {
+        try await Person.run { person in
+            for _ in 0..<2 {
+                let agent = try person.agent()
+                await agent.send("initialize", ["clientInfo": ["name": "editor"]])
+                _ = try await agent.receive()
+                try await agent.call("gc")
+                let stored = try await agent.call("store", ["content": "c", "idempotency_key": "k", "title": "t"])
+                #expect(stored["duplicate"] == nil)
+            }
+        }
+    }
+
     @Test func `the session goes on after bytes that are no text and lines that are too long`() async throws {
         try await Person.run { person in
             let agent = try person.agent()
