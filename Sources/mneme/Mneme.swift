@@ -5,6 +5,7 @@
 import ArgumentParser
 import ClusterTools
 import Foundation
+import MCP
 
 @main
 struct Mneme: AsyncParsableCommand {
@@ -12,6 +13,9 @@ struct Mneme: AsyncParsableCommand {
         commandName: "mneme",
         abstract: "A replicated memory store for AI agents.",
         discussion: """
+            A memory for your agent, without a server:
+              mneme mcp install --client claude
+
             A server of its own, in ./mneme-data:
               mneme serve
 
@@ -20,8 +24,9 @@ struct Mneme: AsyncParsableCommand {
               mneme store -T "Deploy day" -c "We deploy on Tuesdays" --endpoints 127.0.0.1:9077,127.0.0.1:9078
               mneme recall "when do we deploy"
             """,
-        version: "mneme 0.1.0",
+        version: "mneme \(Offer.productVersion)",
         subcommands: [
+            MCPCommand.self, PersonalCommand.self,
             ServeCommand.self, ClusterCommand.self, StoreSubcommand.self, GetCommand.self, SearchCommand.self,
             RecallCommand.self, ListCommand.self, DeleteSubcommand.self, ImportSubcommand.self, LogSubcommand.self,
             RecoverCommand.self, RestoreSubcommand.self, SyncCommand.self, SyncDaemonCommand.self,
@@ -29,8 +34,7 @@ struct Mneme: AsyncParsableCommand {
         ])
 
     static func main() async {
-        // A reader that goes away (`mneme list | head`) must not end a cluster or a drill with a signal.
-        signal(SIGPIPE, SIG_IGN)
+        ProcessLife.begin()
         let arguments = ArgumentOrder.globalsBehindCommand(Array(CommandLine.arguments.dropFirst()))
         guard !arguments.isEmpty else {
             Console.error(helpMessage())
@@ -49,6 +53,7 @@ struct Mneme: AsyncParsableCommand {
             } else {
                 try command.run()
             }
+            ProcessLife.end(ExitStatus.success)
         } catch {
             end(with: error)
         }
@@ -57,18 +62,11 @@ struct Mneme: AsyncParsableCommand {
     /// Prints what the error says where it belongs and ends the process.
     private static func end(with error: any Error) -> Never {
         let code = exitCode(for: error)
-        if code == .validationFailure {
-            Console.error(fullMessage(for: error))
-            Foundation.exit(ExitStatus.usage)
-        }
-        guard code.isSuccess else {
-            let message = fullMessage(for: error)
-            if !message.isEmpty { Console.error(message) }
-            Foundation.exit(code.rawValue)
-        }
+        if code == .validationFailure { ProcessLife.end(ExitStatus.usage, saying: fullMessage(for: error)) }
+        guard code.isSuccess else { ProcessLife.end(code.rawValue, saying: fullMessage(for: error)) }
         // Help and version come as errors too.
         print(fullMessage(for: error))
-        Foundation.exit(ExitStatus.success)
+        ProcessLife.end(ExitStatus.success)
     }
 }
 

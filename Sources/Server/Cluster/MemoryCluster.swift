@@ -93,6 +93,7 @@ final class MemoryCluster: MemoryService {
         let giveUp = min(deadline, facts.clock.monotonicNanoseconds() + Self.leaderWaitNanoseconds)
         while store.featureLevel() < level {
             guard facts.clock.monotonicNanoseconds() + Self.retryNanoseconds < giveUp, !Task.isCancelled else {
+                if node.status.leader == nil { throw .unavailable(reason: withoutLeader()) }
                 throw .unavailable(
                     reason:
                         "not all members of the cluster run a build of feature level \(level) yet, or "
@@ -260,6 +261,12 @@ final class MemoryCluster: MemoryService {
         guard !configuration.isNone else {
             return "node \(facts.nodeID) has not heard from the leader of its cluster yet; it was started to join one"
         }
+        // Until the log names the directories of a majority, an election needs every vote.
+        guard configuration.hasQuorum(of: { configuration.member($0)?.incarnation != 0 }) else {
+            let founders = configuration.members.map { "\($0.id.rawValue)=\($0.address)" }.joined(separator: ", ")
+            return "no leader is known yet: a new cluster starts once all its founders run and reach each other, "
+                + "a majority is not enough. The founders are \(founders)"
+        }
         let voters = configuration.voters.count
         return "no leader is known in term \(status.term.rawValue): node \(facts.nodeID) of \(voters) is "
             + "\(status.role.rawValue) and needs \(voters / 2 + 1) nodes that reach each other"
@@ -284,6 +291,7 @@ final class MemoryCluster: MemoryService {
             digest: hexadecimal(applied.digest), logBytes: node.gauges.current.logBytes,
             uptimeMilliseconds: (facts.clock.monotonicNanoseconds() - facts.startedNanoseconds) / 1_000_000,
             membership: ownRole ?? (core.configuration.wasRemoved(own) ? "removed" : "unknown"), members: view.members)
+        status.storage = await facts.storage.report(node.gauges)
         if store.keepsVectors { status.vectors = store.vectorReport() }
         status.clock = NodeStatus.Clock(
             errorMilliseconds: facts.clock.errorNanoseconds / 1_000_000,
@@ -293,9 +301,12 @@ final class MemoryCluster: MemoryService {
     }
 
     func metricsText() async -> String {
-        ClusterMetrics.text(
+        let storage = await facts.storage.report(node.gauges)
+        return ClusterMetrics.text(
             core: node.status, applied: store.applied(), gauges: node.gauges.current,
             vectors: store.keepsVectors ? store.vectorReport() : nil, nodeID: facts.nodeID)
+            + ClusterMetrics.text(storage, problems: node.gauges.problems.current, nodeID: facts.nodeID)
+            + NodeOutput.metricsText(nodeID: facts.nodeID)
     }
 }
 
@@ -309,4 +320,5 @@ struct NodeFacts: Sendable {
     var clock: ClusterClock
     /// Tells when the cluster has no place for this node any more.
     var ending: EndSignal
+    var storage: NodeStorage
 }

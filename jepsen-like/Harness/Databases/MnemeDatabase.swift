@@ -23,6 +23,8 @@ public final class MnemeDatabase: Database {
         public var modelDirectory: String?
         /// What stands between the nodes and the system's clocks and disks; nil: nothing.
         public var shims: Shims?
+        /// The disks are small ones that write in place, on which no node may end for want of room.
+        public var hasSmallDisks = false
         /// Another build for the first start of single nodes, by place; every later start has the ordinary one.
         public var firstExecutables: @Sendable (Int) -> String? = { _ in nil }
         /// A bug that a test build is to have.
@@ -47,11 +49,11 @@ public final class MnemeDatabase: Database {
     public let proxy: FaultProxy?
     public let options: Options
     /// Of this run alone: a port may have belonged to a node of another cluster a moment ago, whose peers still dial it.
-    private let clusterName = "chaos-\(UInt64.random(in: .min ... .max))"
+    let clusterName = "chaos-\(UInt64.random(in: .min ... .max))"
     private let guardian: Guardian
     private let httpPorts: [Int]
     /// Where the nodes really listen for each other.
-    private let raftPorts: [Int]
+    let raftPorts: [Int]
     /// Where the others think they do.
     private let proxyPorts: [Int]
     private let connections: [NodeConnection]

@@ -64,6 +64,7 @@ public enum Nemeses {
     private static let broad: [any Nemesis] = [
         KillNemesis(), StopNemesis(), PauseNemesis(), PartitionNemesis(), PoorLinkNemesis(), LateCutNemesis(),
         TransferNemesis(), ReplaceNemesis(), ClockNemesis(), DiskFullNemesis(), SyncErrorNemesis(), DiskStallNemesis(),
+        CrowdedDiskNemesis(),
         PowerLossNemesis(), BlackoutNemesis(), CorruptionNemesis(), RestoredNemesis(), StoreLinksNemesis(),
         StoreKillNemesis(), StoreTroubleNemesis(),
     ]
@@ -74,19 +75,20 @@ public enum Nemeses {
         ClockNemesis(isOfLeader: true), LastCopiesNemesis(),
         LastCopiesNemesis(.stall), LastCopiesNemesis(.syncError), LastCopiesNemesis(.full),
         LastCopiesNemesis(.damage), LastCopiesNemesis(.newFile),
+        StrangerNemesis(), SilentLogNemesis(),
     ]
 
     /// Those that the preload libraries are for. `install-cut` can do without them, and cuts no power then.
     static func wantsShims(_ name: String) -> Bool { shimmed.contains(name) || name.hasPrefix("last-copies") }
     private static let shimmed: Set<String> = [
         "clock", "clock-ahead", "disk-full", "sync-error", "disk-stall", "power", "blackout", "cut-election",
-        "install-cut",
+        "install-cut", "crowded-disk",
     ]
 
     /// Those that cannot be done between network namespaces.
     public static func needsProxy(_ name: String) -> Bool { proxied.contains(name) || name.hasPrefix("last-copies") }
     private static let proxied: Set<String> = [
-        "slow", "late-cut", "stale-leader", "lame-handover", "cut-election", "install-cut", "install",
+        "slow", "late-cut", "stale-leader", "lame-handover", "cut-election", "install-cut", "install", "stranger",
     ]
 
     public static func named(_ name: String) throws(HarnessError) -> any Nemesis {

@@ -19,6 +19,9 @@ struct FaultWords {
         "stop": FaultWords("nodes were stopped", "Nodes were asked to end, as for an upgrade, and were started again."),
         "pause": FaultWords(
             "nodes were frozen", "Nodes stood still, and went on without knowing that time had passed."),
+        "stranger": FaultWords(
+            "another cluster came close", "A cluster of the same name took the port of a node and dialled another."),
+        "silent-log": FaultWords("nobody read a log", "A node ran with its output on a full pipe."),
         "partition": FaultWords("the network was cut", "Some nodes could not reach others, although all were running."),
         "slow": FaultWords(
             "the network was made unreliable",
@@ -36,6 +39,7 @@ struct FaultWords {
         "members": FaultWords(
             "a node was replaced", "A node was removed from the cluster, and an empty one took its place."),
         "clock": FaultWords("clocks were changed", "Nodes were told a wrong time, or one that runs too fast."),
+        "crowded-disk": FaultWords("a disk was crowded", "Another program took the free room of a disk for a while."),
         "disk-full": FaultWords("a disk was full", "A node could not write to its disk."),
         "disk-stall": FaultWords("a disk was slow", "Saving to disk took a node up to some seconds."),
         "sync-error": FaultWords("a disk failed to save", "Saving to disk ended with an error, and the data was lost."),
