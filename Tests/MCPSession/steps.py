@@ -72,12 +72,13 @@ async def lifecycle(agent):
     await agent.call("update", id=c, expires_at="2020-01-01T00:00:00Z")
     assert await agent.call("gc", dry_run=True) == {"collected": 1, "dry_run": True}
     # Nothing is collected until the nodes of a new cluster have agreed on the time.
-    while (await agent.call("archive_stats"))["archived_total"] == 0:
+    while (await agent.call("gc", dry_run=True))["collected"]:
         await asyncio.sleep(0 if (await agent.call("gc"))["collected"] else 0.1)
     assert await agent.call("forget", namespace="life", dry_run=True) == {"would_delete": 1, "dry_run": True}
     assert await agent.call("forget", namespace="life") == {"deleted": 1, "archived": True}
     rows = (await agent.call("archive_list", namespace="life"))["archived"]
     assert {(row["archive_reason"], row["tags"]) for row in rows} >= {("forget", "[]"), ("ttl_expired", "[]")}, rows
+    assert (await agent.call("archive_stats"))["archived_total"] == len(rows)
     assert await agent.call("archive_restore", id=c) == {"restored": True, "id": c}
     assert await agent.call("archive_purge", older_than_days=1) == {"purged": 0}
     assert await agent.call("archive_purge") == {"purged": len(rows) - 1}

@@ -94,7 +94,8 @@ public final class AgentsCase: Sendable {
     }
 
     private func killNode() async throws {
-        guard let id = try await ask("/personal")["pid"]?.integerValue, id > 1, kill(pid_t(id), SIGKILL) == 0 else {
+        let status = try await start([executable, "personal", "status", "--json"], home: home).receive()
+        guard let id = status["pid"]?.integerValue, id > 1, kill(pid_t(id), SIGKILL) == 0 else {
             return
         }
         kills.withLock { $0.nodes += 1 }
