@@ -86,6 +86,7 @@ public final class StoreRun: @unchecked Sendable {
         if hasSmallDisks { crowd() }
         cluster.run(forNanoseconds: faultsEndNanoseconds) {
             endPowerCuts()
+            if hasSmallDisks { noteProblems() }
             return !ledger.findings.isEmpty
         }
         if ledger.findings.isEmpty { calm() }
@@ -145,11 +146,15 @@ public final class StoreRun: @unchecked Sendable {
             let leftBytes: Int = dice.next(below: 2) == 0 ? 0 : dice.next(below: 500_000)
             disk.crowd(leavingBytes: leftBytes)
             cluster.time.schedule(afterNanoseconds: dice.between(200_000_000, 2_000_000_000)) { [self] in
-                problemsSeen.formUnion(cluster.raft(node)?.gauges.problems.current.map(\.kind) ?? [])
                 disk.setCapacity(bytes: diskBytes)
                 crowd()
             }
         }
+    }
+
+    /// This looks after every event, because apply mostly waits only until the log has given up its reserve.
+    private func noteProblems() {
+        for id in cluster.ids { problemsSeen.formUnion(cluster.raft(id)?.gauges.problems.current.map(\.kind) ?? []) }
     }
 
     /// In a long run the disks grow with the data.
