@@ -75,12 +75,16 @@ async def lifecycle(agent):
     while (await agent.call("gc", dry_run=True))["collected"]:
         await asyncio.sleep(0 if (await agent.call("gc"))["collected"] else 0.1)
     assert await agent.call("forget", namespace="life", dry_run=True) == {"would_delete": 1, "dry_run": True}
+    assert (await agent.call("forget", namespace="life", tags=["old"]))["deleted"] == 0
+    await agent.fails("tags must name a tag", "forget", namespace="life", tags=[])
     assert await agent.call("forget", namespace="life") == {"deleted": 1, "archived": True}
     rows = (await agent.call("archive_list", namespace="life"))["archived"]
     assert {(row["archive_reason"], row["tags"]) for row in rows} >= {("forget", "[]"), ("ttl_expired", "[]")}, rows
     assert (await agent.call("archive_stats"))["archived_total"] == len(rows)
     assert await agent.call("archive_restore", id=c) == {"restored": True, "id": c}
     assert await agent.call("archive_purge", older_than_days=1) == {"purged": 0}
+    assert await agent.call("archive_purge", namespace="elsewhere") == {"purged": 0}
+    assert await agent.call("archive_purge", dry_run=True) == {"would_delete": len(rows) - 1, "dry_run": True}
     assert await agent.call("archive_purge") == {"purged": len(rows) - 1}
 
 

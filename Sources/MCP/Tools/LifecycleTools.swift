@@ -5,12 +5,18 @@ import Operations
 enum LifecycleTools {
     static let forget = Tool(
         "forget", .sweeps, "Remove every memory that meets all given conditions. Try dry_run first.",
-        [.namespace, .text("pattern", "Words that a memory must contain."), .tier, .dryRun]
+        [
+            .namespace, .text("pattern", "Words that a memory must contain."), .tier,
+            .texts("tags", "It must have all."), .dryRun,
+        ]
     ) { call in
         let (namespace, pattern) = (call.text("namespace").map(WrittenText.trimmed), call.text("pattern"))
-        let tier = namespace == nil && pattern == nil ? call.tier : try call.checkedTier()
+        let tags = call.names("tags")
+        if tags == [] { throw CallFailure("tags must name a tag, or be left out; nothing was removed") }
+        let tier = namespace == nil && pattern == nil && tags == nil ? call.tier : try call.checkedTier()
         let count = try await call.operations.forget(
-            namespace: namespace, tier: tier, pattern: pattern, isDryRun: call.flag("dry_run"), call.caller
+            namespace: namespace, tier: tier, pattern: pattern, tags: tags ?? [], isDryRun: call.flag("dry_run"),
+            call.caller
         ).value
         if call.flag("dry_run") { return ["dry_run": true, "would_delete": .count(count)] }
         return ["archived": .bool(call.operations.archivesOnCollect), "deleted": .count(count)]
@@ -65,11 +71,15 @@ enum LifecycleTools {
     }
 
     static let purge = Tool(
-        "archive_purge", .sweeps, "Delete archived memories for good: all of them, unless an age is given.",
-        [.integer("older_than_days")]
+        "archive_purge", .sweeps,
+        "Delete archived memories for good: all of them, unless an age or a namespace is given.",
+        [.integer("older_than_days"), .namespace, .dryRun]
     ) { call in
-        let purged = try await call.operations.purgeArchive(olderThanDays: call.integer("older_than_days"), call.caller)
-        return ["purged": .count(purged.value)]
+        let count = try await call.operations.purgeArchive(
+            olderThanDays: call.integer("older_than_days"), namespace: call.text("namespace").map(WrittenText.trimmed),
+            isDryRun: call.flag("dry_run"), call.caller
+        ).value
+        return call.flag("dry_run") ? ["dry_run": true, "would_delete": .count(count)] : ["purged": .count(count)]
     }
 
     static let archiveStats = Tool("archive_stats", .reads, "Count archived memories by namespace.") { call in
