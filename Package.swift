@@ -42,6 +42,7 @@ let package = Package(
 
         // Floor 2: consensus, the store, and what both speak.
         .target(name: "JSON"),
+        .target(name: "Descriptor"),
         // Times and texts as people type and save them; for every surface and for files.
         .target(name: "Intake"),
         .target(name: "RaftCore", path: "Sources/Raft/Core"),
@@ -108,7 +109,7 @@ let package = Package(
             name: "Server",
             dependencies: [
                 "API", "Federation", "HTTP", "Operations", "Webhooks", "Raft", "RaftTCP", "StoreMachine", "Embedding",
-                "TLS", nioCore, nioPosix, logging,
+                "Descriptor", "TLS", nioCore, nioPosix, logging,
             ]),
         // What `mneme measure`, `load`, `drill` and `demo` run. No node uses any of it.
         .target(name: "Measurements", dependencies: ["StateMachine", "RaftCore"]),
@@ -116,7 +117,7 @@ let package = Package(
         .target(
             name: "ClusterTools",
             dependencies: [
-                "Client", "Intake", "JSON",
+                "Client", "Descriptor", "Intake", "JSON",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
             ]),

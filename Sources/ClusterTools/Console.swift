@@ -2,6 +2,7 @@
 ///
 /// Lines can carry a time and can be overwritten. Escape codes go only to a terminal, so redirected output stays plain.
 import Client
+import Descriptor
 import Foundation
 import Synchronization
 
@@ -36,37 +37,19 @@ public final class Console: Sendable {
 
     public static func error(_ text: String) {
         // There is nowhere left to report that this failed.
-        _ = write(text + "\n", to: STDERR_FILENO)
+        _ = Descriptor.write(Array("\(text)\n".utf8), to: STDERR_FILENO)
     }
 
     /// Writes to standard output at once. After a failure the command goes on, but nothing more is written, so that the
     /// output has no hole in the middle.
     public static func write(_ text: String) {
-        guard outputFailure == nil, let code = write(text, to: STDOUT_FILENO) else { return }
+        guard outputFailure == nil, let code = Descriptor.write(Array(text.utf8), to: STDOUT_FILENO) else { return }
         failure.withLock { $0 = code }
     }
 
     /// The `errno` with which standard output failed, if it has.
     public static var outputFailure: Int32? { failure.withLock { $0 } }
     private static let failure = Mutex<Int32?>(nil)
-
-    /// - Returns: the `errno` of a failure.
-    private static func write(_ text: String, to descriptor: Int32) -> Int32? {
-        var rest = Array(text.utf8)[...]
-        while !rest.isEmpty {
-            let count = rest.withUnsafeBytes { Foundation.write(descriptor, $0.baseAddress, $0.count) }
-            if count >= 0 {
-                rest = rest.dropFirst(count)
-            } else if errno == EAGAIN {
-                // Whoever shares the descriptor has made it non-blocking.
-                var wanted = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
-                poll(&wanted, 1, -1)
-            } else if errno != EINTR {
-                return errno
-            }
-        }
-        return nil
-    }
 
     /// Formats a duration as seconds with two decimals.
     public static func seconds(_ duration: Duration) -> String {

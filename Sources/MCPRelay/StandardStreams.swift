@@ -1,4 +1,6 @@
 /// Lines from standard input and to standard output. Either may be a pipe, a socket, a file or a terminal, blocking or not.
+import ClusterTools
+import Descriptor
 import Foundation
 
 /// Cuts bytes into lines, and never keeps more of one than its limit.
@@ -42,7 +44,7 @@ struct StandardStreams: Sendable {
         dup2(2, 1)
         Thread.detachNewThread { [output] in
             // Without events, `poll` returns only when the reader is gone. Then nobody is left to work for.
-            Self.wait(on: output, for: 0)
+            Descriptor.wait(on: output, for: 0)
             _exit(0)
         }
     }
@@ -53,7 +55,7 @@ struct StandardStreams: Sendable {
         while true {
             let count = read(0, &buffer, buffer.count)
             if count < 0, errno == EINTR || errno == EAGAIN {
-                Self.wait(on: 0, for: POLLIN)
+                Descriptor.wait(on: 0, for: POLLIN)
                 continue
             }
             for line in cutter.take(count > 0 ? buffer[..<count] : [0x0a]) { take(line) }
@@ -72,23 +74,9 @@ struct StandardStreams: Sendable {
     }
 
     private func writeAll(_ bytes: [UInt8]) {
-        var rest = bytes[...]
-        while !rest.isEmpty {
-            let count = rest.withUnsafeBytes { write(output, $0.baseAddress, $0.count) }
-            if count >= 0 {
-                rest = rest.dropFirst(count)
-            } else if errno == EINTR || errno == EAGAIN {
-                Self.wait(on: output, for: POLLOUT)
-            } else {
-                if errno == EPIPE { _exit(0) }
-                perror("mneme: cannot write to standard output")
-                _exit(1)
-            }
-        }
-    }
-
-    private static func wait(on descriptor: Int32, for events: Int32) {
-        var entry = pollfd(fd: descriptor, events: Int16(events), revents: 0)
-        while poll(&entry, 1, -1) < 0, errno == EINTR {}
+        guard let code = Descriptor.write(bytes, to: output) else { return }
+        if code == EPIPE { _exit(0) }
+        Console.error("mneme: cannot write to standard output: \(SystemText.error(code))")
+        _exit(1)
     }
 }

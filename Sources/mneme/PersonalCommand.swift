@@ -4,7 +4,6 @@ import Client
 import ClusterTools
 import Foundation
 import JSON
-import Logging
 import PersonalNode
 import Server
 import StateMachine
@@ -63,7 +62,7 @@ struct PersonalCommand: ParsableCommand {
             configuration.personal = PersonalListener(
                 directory: directory, socketName: PersonalDirectory.socketName, idleTime: .seconds(idleSeconds),
                 generation: generation)
-            let logger = Logger(label: "mneme", factory: { StreamLogHandler.standardError(label: $0) })
+            let logger = NodeOutput.logger(label: "mneme")
             let end = try await NodeServer(configuration: configuration, logger: logger).run()
             if case .refused(let reason) = end { throw ToolError(reason) }
         }

@@ -4,7 +4,9 @@ import Foundation
 import Server
 
 enum ProcessLife {
-    private static let isNode = CommandLine.arguments.dropFirst().first == "serve"
+    private static let isNode = [["serve"], ["personal", "run"]].contains {
+        CommandLine.arguments.dropFirst().starts(with: $0)
+    }
     /// How long the end of a node may wait for a reader of its last words.
     private static let lastWordsSeconds = 2
 

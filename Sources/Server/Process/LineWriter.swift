@@ -2,6 +2,7 @@
 ///
 /// The descriptor stays blocking, because `O_NONBLOCK` would also change it for every process that shares it, and does
 /// nothing for a file on a disk that hangs. Lines that find no room or cannot be written are dropped and counted.
+import Descriptor
 import Foundation
 import Synchronization
 
@@ -67,20 +68,5 @@ final class LineWriter: TextOutputStream, Sendable {
         }
     }
 
-    private func put(_ line: String) -> Bool {
-        var rest = Array(line.utf8)[...]
-        while !rest.isEmpty {
-            let count = rest.withUnsafeBytes { Foundation.write(descriptor, $0.baseAddress, $0.count) }
-            if count >= 0 {
-                rest = rest.dropFirst(count)
-            } else if errno == EAGAIN {
-                // Whoever shares the descriptor has made it non-blocking.
-                var wanted = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
-                poll(&wanted, 1, -1)
-            } else if errno != EINTR {
-                return false
-            }
-        }
-        return true
-    }
+    private func put(_ line: String) -> Bool { Descriptor.write(Array(line.utf8), to: descriptor) == nil }
 }
