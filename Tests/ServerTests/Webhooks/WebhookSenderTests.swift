@@ -178,11 +178,12 @@ import Testing
                 }
                 let refused = try await group.next() ?? nil
                 #expect(refused?.hasSuffix("1 other names wait for a resolver thread") == true, "\(refused ?? "nil")")
+                // A send that begins after the lookup has ended rightly asks again, so this is counted before.
+                #expect(names.asked.withLock { $0.filter { $0 == "stuck1.example.com" }.count } == 1)
                 names.free()
                 for try await each in group {
                     #expect(each?.hasSuffix("stands for a loopback address") == true, "\(each ?? "nil")")
                 }
-                #expect(names.asked.withLock { $0.filter { $0 == "stuck1.example.com" }.count } == 1)
             }
         }
         let stuckNames = Names()
