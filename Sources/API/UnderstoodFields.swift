@@ -13,6 +13,12 @@ extension RouteCall {
         caller.looking(from: try fields.optionalText("as_agent"))
     }
 
+    /// The same, and under the name `agent_id` if no header gives one, for clients that name themselves only so.
+    func claimant(_ fields: BodyFields) throws(APIFailure) -> Caller {
+        let inQuery = try query.text("agent_id")
+        return try caller(fields).claiming(caller.name == nil ? fields.value("agent_id")?.stringValue ?? inQuery : nil)
+    }
+
     /// The body, or an empty one where none was sent.
     /// - Parameter refusesNull: null is mostly a variable that was not set, and must not stand for "all".
     /// - Throws: 400 naming a field of the query or the body that is not listed.

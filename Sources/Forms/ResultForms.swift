@@ -138,3 +138,16 @@ extension ArchivedMemory {
 extension StoreStats.NamespaceCount {
     public var json: JSONValue { ["count": .integer(Int64(count)), "namespace": .string(namespace)] }
 }
+
+extension [Entity] {
+    /// The first one stands where v0.6.3 has its only one.
+    public var json: JSONValue {
+        func form(_ entity: Entity?) -> JSONValue {
+            [
+                "aliases": .strings(entity?.aliases ?? []), "canonical_name": .nullable(entity?.name),
+                "entity_id": .nullable(entity?.id), "namespace": .nullable(entity?.namespace),
+            ]
+        }
+        return form(first).adding("found", .bool(!isEmpty)).adding("entities", count > 1 ? .array(map(form)) : nil)
+    }
+}

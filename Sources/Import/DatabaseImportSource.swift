@@ -44,6 +44,8 @@ final class DatabaseImportSource: ImportSource {
 
     /// - Parameter header: the first bytes of the file.
     init(path: String, header: [UInt8] = []) throws(ToolError) {
+        // The newest rows lie beside the file itself, not beside a link to it.
+        let path = URL(fileURLWithPath: path).resolvingSymlinksInPath().path
         // Byte 18: 2 says that new rows go into a file of their own first. Without one SQLite would make it, and leave it.
         let isAlone = header.count > 18 && header[18] == 2 && !FileManager.default.fileExists(atPath: path + "-wal")
         do throws(ToolError) {

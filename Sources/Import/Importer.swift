@@ -46,9 +46,9 @@ public struct Importer: Sendable {
     /// `newer`, `replace` or `skip`: which of two memories stays; nil: as the node has it.
     private let onConflict: String?
 
-    /// - Parameter agentID: who imports, for namespaces with a policy.
-    public init(_ endpoints: [Endpoint], onConflict: String? = nil, agentID: String? = nil) {
-        client = MemoryClient(endpoints: endpoints, options: ClientOptions(agentID: agentID))
+    /// - Parameter options: also say who imports, for namespaces with a policy.
+    public init(_ endpoints: [Endpoint], onConflict: String? = nil, options: ClientOptions = ClientOptions()) {
+        client = MemoryClient(endpoints: endpoints, options: options)
         self.onConflict = onConflict
     }
 

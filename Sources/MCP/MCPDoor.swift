@@ -118,7 +118,7 @@ public final class MCPDoor: Sendable {
             listenerCount.add(1, ordering: .relaxed)
             defer { listenerCount.subtract(1, ordering: .relaxed) }
             var (position, lastBeat) = (start, ContinuousClock.now)
-            while !notices.uris.isEmpty, client?.isEnding != true {
+            while !notices.uris.isEmpty, client?.isEnding != true, client?.hasLeft != true {
                 try await Task.sleep(for: Notices.interval)
                 let (updated, last) = try await resources.updated(notices.uris, after: position)
                 position = last

@@ -43,11 +43,10 @@ public struct ServerEntry: Sendable {
         return #"{"type": "stdio", "command": \#(Self.quoted(command)), "args": \#(argumentList)\#(rest)}"#
     }
 
-    var tomlLines: [String] {
-        let variables = environment.sorted { $0.key < $1.key }.map { "\($0.key) = \(Self.quoted($0.value))" }
-        return ["[mcp_servers.\(Self.name)]", "command = \(Self.quoted(command))", "args = \(argumentList)"]
-            + (variables.isEmpty ? [] : ["env = { \(variables.joined(separator: ", ")) }"])
-    }
+    /// The values are written alike in JSON and TOML.
+    typealias Setting = (key: String, value: String)
+    var settings: [Setting] { [("command", Self.quoted(command)), ("args", argumentList)] }
+    var variables: [Setting] { environment.sorted { $0.key < $1.key }.map { ($0.key, Self.quoted($0.value)) } }
 
     private var argumentList: String { "[\(arguments.map(Self.quoted).joined(separator: ", "))]" }
 

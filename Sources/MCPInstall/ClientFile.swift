@@ -30,6 +30,7 @@ public struct ClientFile {
     /// Reads the file anew, because a running client may have written it while the person was asked, and replaces it whole.
     public func write(setting entry: ServerEntry?) throws(ToolError) {
         let bytes = try edited(read(), entry)
+        try ForeignHome.check(creating: path)
         var status = stat()
         let exists = lstat(path, &status) == 0
         if exists, access(path, W_OK) != 0 { throw ToolError("write \(path)", errno: errno) }
@@ -51,7 +52,13 @@ public struct ClientFile {
         } catch {
             throw error as? ToolError ?? ToolError("cannot write \(path): \(error.localizedDescription)")
         }
-        guard rename(fresh, path) == 0 else { throw ToolError("replace \(path)", errno: errno) }
+        if rename(fresh, path) == 0 { return }
+        guard errno == EBUSY else { throw ToolError("replace \(path)", errno: errno) }
+        // A file that is mounted into a container can only be written in place.
+        do { try Data(bytes).write(to: URL(fileURLWithPath: path)) } catch {
+            rename(fresh, path + ".new")
+            throw ToolError("cannot write \(path), whose text is in \(path).new: \(error.localizedDescription)")
+        }
     }
 
     private func read() throws(ToolError) -> [UInt8] {

@@ -43,8 +43,30 @@ struct ServerObjects {
                 ?? bytes
         }
         guard let entry else { return removing(key...value.upperBound) }
+        guard tokens[value.lowerBound].first == "{", member("url", ofObjectAt: value.lowerBound) == nil else {
+            return putting(entry.json, at: [section, ServerEntry.name])
+        }
+        // Clients and people keep settings of their own in the entry, such as tools that are switched off.
+        let settings =
+            entry.settings.map { ([$0.key], $0.value) } + entry.variables.map { (["env", $0.key], $0.value) }
+        return settings.reduce(bytes) { edited, setting in
+            Self(edited, section: section, lineEnd: lineEnd).putting(
+                setting.1, at: [section, ServerEntry.name] + setting.0)
+        }
+    }
+
+    /// Sets the value under a path of names, and makes the objects on the way.
+    private func putting(_ text: String, at path: [String], opening: Int = 0, depth: Int = 1) -> [UInt8] {
+        let (name, rest) = (path[0], Array(path.dropFirst()))
+        let whole = rest.reversed().reduce(text) { "{\"\($1)\": \($0)}" }
+        guard let value = member(name, ofObjectAt: opening)?.value else {
+            return inserting("\"\(name)\": \(whole)", intoObjectAt: opening, depth: depth)
+        }
+        if !rest.isEmpty, tokens[value.lowerBound].first == "{" {
+            return putting(text, at: rest, opening: value.lowerBound, depth: depth + 1)
+        }
         var edited = bytes
-        edited.replaceSubrange(span(value), with: entry.json.utf8)
+        edited.replaceSubrange(span(value), with: whole.utf8)
         return edited
     }
 

@@ -1,6 +1,7 @@
 /// Edits the table `mcp_servers.mneme` in a TOML file. It reads only as much of TOML as it takes to tell a header from a
 /// line inside a string or an array.
 import ClusterTools
+import Intake
 
 struct ServerTables {
     private static let path = "mcp_servers.\(ServerEntry.name)."
@@ -15,16 +16,17 @@ struct ServerTables {
 
     func setting(_ entry: ServerEntry?) throws(ToolError) -> [UInt8] {
         var (kept, table, start, place) = ([UInt8](), "", 0, Int?.none)
+        var former = FormerEntry()
         while start < bytes.count {
             let statement = bytes[start..<(try endOfStatement(at: start))]
             start = statement.endIndex
-            let head = statement.prefix { !"=#".utf8.contains($0) }
-            let name = String(decoding: head.filter { !" \t\r\n\"'[]".utf8.contains($0) }, as: UTF8.self)
-            let isHeader = head.first { $0 != 0x20 && $0 != 0x09 } == UInt8(ascii: "[")
+            let name = Self.name(in: statement)
+            let isHeader = statement.first { $0 != 0x20 && $0 != 0x09 } == UInt8(ascii: "[")
             if isHeader { table = name + "." }
             // Comments and blank lines stay, because they may be about the next table.
             if !name.isEmpty, table.hasPrefix(Self.path) {
                 place = place ?? kept.count
+                try note(statement, in: table.dropFirst(Self.path.count), isHeader: isHeader, &former)
                 continue
             }
             if !isHeader, table + name == "mcp_servers" || (table + name + ".").hasPrefix(Self.path), !name.isEmpty {
@@ -37,8 +39,61 @@ struct ServerTables {
             return hasOwnGap ? kept.dropLast(lineEnd.utf8.count) : kept
         }
         if place == nil, let last = kept.last { kept += (last == 0x0a ? lineEnd : lineEnd + lineEnd).utf8 }
-        kept.insert(contentsOf: entry.tomlLines.map { $0 + lineEnd }.joined().utf8, at: place ?? kept.count)
+        kept.insert(
+            contentsOf: lines(of: entry, over: former).map { $0 + lineEnd }.joined().utf8, at: place ?? kept.count)
         return kept
+    }
+
+    /// What clients and people keep in the entry beside the command, such as tools that are switched off.
+    private struct FormerEntry {
+        var settings: [ArraySlice<UInt8>] = []
+        var variables: [ArraySlice<UInt8>] = []
+        var tables: [ArraySlice<UInt8>] = []
+    }
+
+    private func note(
+        _ statement: ArraySlice<UInt8>, in table: Substring, isHeader: Bool, _ former: inout FormerEntry
+    ) throws(ToolError) {
+        let name = Self.name(in: statement)
+        guard table.isEmpty || table == "env." else { return former.tables.append(statement) }
+        guard !isHeader else { return }
+        if !table.isEmpty { return former.variables.append(statement) }
+        if name.hasPrefix("env.") {
+            return former.variables.append(statement.drop { $0 != UInt8(ascii: ".") }.dropFirst())
+        }
+        guard name == "env" else { return former.settings.append(statement) }
+        var (place, start) = (statement.startIndex, Int?.none)
+        while place < statement.endIndex {
+            switch Unicode.Scalar(bytes[place]) {
+            case "\"", "'": place = try endOfString(at: place) - 1
+            case "#": place = statement[place...].firstIndex(of: 0x0a) ?? statement.endIndex
+            case "{", ",", "}":
+                if let start { former.variables.append(bytes[start..<place]) }
+                start = place + 1
+            default: break
+            }
+            place += 1
+        }
+    }
+
+    private func lines(of entry: ServerEntry, over former: FormerEntry) -> [String] {
+        // The settings of a server that is reached by its address do not fit one that is started.
+        let former = former.settings.contains { Self.name(in: $0) == "url" } ? FormerEntry() : former
+        func merged(_ own: [ServerEntry.Setting], _ others: [ArraySlice<UInt8>]) -> [String] {
+            let rest = others.filter { !own.map(\.key).contains(Self.name(in: $0)) }
+            let texts = rest.map { WrittenText.trimmed(String(decoding: $0, as: UTF8.self)) }
+            return own.map { "\($0.key) = \($0.value)" } + texts.filter { !$0.isEmpty }
+        }
+        var lines = ["[\(Self.path.dropLast())]"] + merged(entry.settings, former.settings)
+        let variables = merged(entry.variables, former.variables)
+        if !variables.isEmpty { lines += ["[\(Self.path)env]"] + variables }
+        return lines + merged([], former.tables)
+    }
+
+    /// The key or the table that a statement names; empty for a comment.
+    private static func name(in statement: ArraySlice<UInt8>) -> String {
+        let head = statement.prefix { !"=#".utf8.contains($0) }
+        return String(decoding: head.filter { !" \t\r\n\"'[]".utf8.contains($0) }, as: UTF8.self)
     }
 
     /// A statement ends behind the first line end that is in no string, array or inline table.

@@ -30,7 +30,9 @@ final class Backlog: Sendable {
     private let queue = AsyncStream.makeStream(of: Entry.self)
 
     /// Blocks while the backlog is full.
-    func add(_ message: Result<RPCMessage, RPCError>, bytes: [UInt8]) {
+    /// - Returns: the number of the entry.
+    @discardableResult
+    func add(_ message: Result<RPCMessage, RPCError>, bytes: [UInt8]) -> Int {
         var id = JSONValue.null
         if case .success(let message) = message {
             id = message.id ?? .null
@@ -43,6 +45,12 @@ final class Backlog: Sendable {
             return state.lastNumber
         }
         queue.continuation.yield(Entry(number: number, message: message, bytes: bytes))
+        return number
+    }
+
+    /// - Returns: false when the entry's turn has come already, or it was cancelled.
+    func withdraw(_ number: Int) -> Bool {
+        state.withLock { $0.running?.number != number && $0.wanted.removeValue(forKey: number) != nil }
     }
 
     func finish() { queue.continuation.finish() }

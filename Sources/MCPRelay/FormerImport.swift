@@ -14,23 +14,27 @@ struct FormerImport {
     let destination: Destination
     let options: ClientOptions
 
-    func failure() async -> ToolError? {
-        do {
-            try await run()
-            return nil
-        } catch {
-            let failure = ToolError("\(path) was not imported, and is tried again at the next start: \(error)")
+    enum Outcome {
+        case whole
+        case partial(String)
+        case failed(String)
+    }
+
+    func outcome() async -> Outcome {
+        do { return try await run() } catch {
+            let failure = "\(path) was not imported, and is tried again at the next start: \(error)"
             Console.error("mneme: \(failure)")
-            return failure
+            return .failed(failure)
         }
     }
 
-    private func run() async throws {
+    private func run() async throws -> Outcome {
         let file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard file >= 0 || errno == ENOENT else { throw ToolError("open it", errno: errno) }
         defer { if file >= 0 { close(file) } }
         guard file >= 0, lseek(file, 0, SEEK_END) != 0 else {
-            return Console.error("mneme: there is nothing to import from \(path); memories are kept in \(place)")
+            Console.error("mneme: there is nothing to import from \(path); memories are kept in \(place)")
+            return .whole
         }
         // Agents that start together take turns. SQLite's own locks are of another kind, and do not notice.
         while flock(file, LOCK_EX | LOCK_NB) != 0, errno == EWOULDBLOCK { try await Task.sleep(for: .milliseconds(20)) }
@@ -38,38 +42,59 @@ struct FormerImport {
             try await node.reach(until: .now + .milliseconds(options.callTimeoutMilliseconds))
         }
         let (client, stamp) = (MemoryClient(endpoints: destination.endpoints, options: options), stamp)
-        let noted = try await client.send(ClientRequest(method: "GET", target: register)).response
-        if noted.status == 200 {
-            guard noted.bodyText != stamp else { return }
-            return Console.error("mneme: \(path) has changed since its import; `mneme import` brings in what is new")
+        let registers = registers(of: file)
+        for register in registers {
+            let noted = try await client.send(ClientRequest(method: "GET", target: register)).response
+            if noted.status == 404 { continue }
+            guard noted.status == 200 else { throw ToolError(noted.bodyText) }
+            if noted.bodyText != stamp {
+                Console.error("mneme: \(path) has changed since its import; `mneme import` brings in what is new")
+            }
+            return .whole
         }
-        guard noted.status == 404 else { throw ToolError(noted.bodyText) }
-        let report = try await Importer(destination.endpoints).run(path: path) { _, _, _ in }
-        let note = ClientRequest(
-            method: "PUT", target: register, body: Array(stamp.utf8), idempotencyKey: IdempotencyKey.random())
-        let answer = try await client.send(note).response
-        guard answer.status == 200 else { throw ToolError(answer.bodyText) }
-        for line in (report.errors + report.notes).prefix(20) { Console.error("mneme: \(line)") }
+        let report = try await Importer(destination.endpoints, options: options).run(path: path) { _, _, _ in }
+        for register in registers {
+            let note = ClientRequest(
+                method: "PUT", target: register, body: Array(stamp.utf8), idempotencyKey: IdempotencyKey.random())
+            let answer = try await client.send(note).response
+            guard answer.status == 200 else { throw ToolError(answer.bodyText) }
+        }
+        return tell(report)
+    }
+
+    private func tell(_ report: Importer.Report) -> Outcome {
+        let lines = (report.warnings + report.errors + report.notes).prefix(20)
+        for line in lines { Console.error("mneme: \(line)") }
         if !report.leftOut.isEmpty { Console.error("mneme: not taken over: \(report.leftOut.joined(separator: ", "))") }
         Console.error(
             "mneme: imported \(report.memories) memories and \(report.links) links from \(path) into \(place), "
                 + "\(report.errors.count) errors; the file is left as it was, and is not used any more")
+        let missed = report.errors.count + (report.counts.map { $0.skipped + $0.replaced } ?? 0)
+        guard missed > 0 else { return .whole }
+        return .partial(
+            "\(path) was imported, but \(missed) rows were refused or clashed:\n" + lines.joined(separator: "\n"))
     }
 
     private var place: String {
         if case .personal(let node) = destination { node.directory.path } else { "the cluster" }
     }
 
-    /// In a cluster, equal paths on two machines are two files. A laptop's name changes, so it plays no part there.
-    private var register: String {
-        var name = URL(fileURLWithPath: path).resolvingSymlinksInPath().path
-        if case .cluster = destination { name = SystemText.hostName() + ":" + name }
-        let digits = SHA256Digest.of(Array(name.utf8)).prefix(16).map { String(format: "%02x", $0) }
-        return "/cluster/v1/registers/imported-" + digits.joined()
+    private var realPath: String { URL(fileURLWithPath: path).resolvingSymlinksInPath().path }
+
+    /// A file is known by its path, and by its inode and time when its project was renamed. In a cluster, equal paths on
+    /// two machines are two files. A laptop's name changes, so it plays no part there.
+    private func registers(of file: Int32) -> [String] {
+        var (status, names, host) = (stat(), [realPath], "")
+        if fstat(file, &status) == 0 { names.append("\(status.st_ino) \(status.st_mtim.tv_nsec) \(stamp)") }
+        if case .cluster = destination { host = SystemText.hostName() + ":" }
+        return names.map { name in
+            let digits = SHA256Digest.of(Array((host + name).utf8)).prefix(16).map { String(format: "%02x", $0) }
+            return "/cluster/v1/registers/imported-" + digits.joined()
+        }
     }
 
     private var stamp: String {
-        [path, path + "-wal"].map { name in
+        [realPath, realPath + "-wal"].map { name in
             var status = stat()
             return stat(name, &status) == 0 && status.st_size > 0 ? "\(status.st_size)@\(status.st_mtim.tv_sec)" : "-"
         }.joined(separator: " ")

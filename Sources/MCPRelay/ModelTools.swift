@@ -19,7 +19,11 @@ public struct LanguageModel: Sendable {
         let messages: JSONValue = [
             ["content": .string(task), "role": "system"], ["content": .string(text), "role": "user"],
         ]
-        let body: JSONValue = ["messages": messages, "model": .string(name), "stream": false]
+        // Ollama would otherwise drop, without a word, what does not fit into the model's window.
+        let body: JSONValue = [
+            "messages": messages, "model": .string(name), "shift": false, "stream": false, "truncate": false,
+        ]
+        let reply: JSONValue
         do {
             let endpoint = try Endpoint(parsing: url)
             let connection = KeptConnection(
@@ -29,14 +33,19 @@ public struct LanguageModel: Sendable {
                 for: endpoint)
             let response = try await connection.exchange(request, timeoutMilliseconds: Self.timeoutMilliseconds)
             await connection.close()
-            guard response.status == 200,
-                let content = try JSONValue.parse(response.bodyBytes)["message"]?["content"]?.stringValue
-            else { throw CallFailure("HTTP status \(response.status): \(response.bodyText.prefix(200))") }
-            return WrittenText.trimmed(content)
+            guard response.status == 200 else {
+                throw CallFailure("HTTP status \(response.status): \(response.bodyText.prefix(200))")
+            }
+            reply = try JSONValue.parse(response.bodyBytes)
         } catch {
             throw CallFailure(
                 "\(purpose): Ollama at \(url) must run and have the model (ollama pull \(name)): \(error)")
         }
+        let content = WrittenText.trimmed(reply["message"]?["content"]?.stringValue ?? "")
+        guard reply["done_reason"] != "length", !content.isEmpty else {
+            throw CallFailure("the model's answer is incomplete; give it less text, or raise OLLAMA_CONTEXT_LENGTH")
+        }
+        return content
     }
 }
 
@@ -57,6 +66,7 @@ struct ModelTools {
     /// nil: the node answers this call alone.
     func result(of request: RPCMessage) async throws -> JSONValue? {
         let arguments = request.parameters["arguments"] ?? [:]
+        if Offer.writes(request), arguments.asksForDryRun { return nil }
         switch request.parameters["name"]?.stringValue {
         case "memory_expand_query": return try await expand(Self.text("query", arguments))
         case "memory_auto_tag": return try await tag(Self.text("id", arguments))
@@ -109,13 +119,20 @@ struct ModelTools {
 
     private func consolidate(_ arguments: JSONValue) async throws -> JSONValue? {
         guard let ids = arguments["ids"]?.arrayValue?.compactMap(\.stringValue) else { return nil }
+        let marked = arguments.adding("auto_summary", true)
         var sources: [JSONValue] = []
         for id in ids.prefix(Validation.consolidationMax) {
-            sources.append(try await memory(id, missing: "memory not found: \(id)"))
+            let missing = "memory not found: \(id)"
+            do { sources.append(try await memory(id, missing: missing)) } catch {
+                guard "\(error)" == missing, arguments["idempotency_key"] != nil else { throw error }
+                // The node gives a repeated key its first outcome, and refuses any other call for the same reason.
+                return try await call("consolidate", marked.adding("summary", "see the archived sources")).adding(
+                    "auto_summary", true)
+            }
         }
         let summary = try await model.answer(
             Self.summaryTask, about: Self.numbered(sources), purpose: "LLM summarization failed")
-        return try await call("consolidate", arguments.adding("summary", .string(summary))).adding("auto_summary", true)
+        return try await call("consolidate", marked.adding("summary", .string(summary))).adding("auto_summary", true)
             .adding("summary_preview", .string(String(summary.prefix(200))))
     }
 

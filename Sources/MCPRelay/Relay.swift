@@ -7,6 +7,8 @@ import JSON
 import MCP
 
 public actor Relay {
+    private static let pingWaitMax = Duration.seconds(3)
+
     private let offer: Offer
     private let destination: Destination
     private let options: ClientOptions
@@ -16,7 +18,7 @@ public actor Relay {
     private let link: NodeLink
     private let watches: Watches
     private var identity: AgentIdentity
-    private var importing: Task<ToolError?, Never>?
+    private var importing: Task<FormerImport.Outcome, Never>?
 
     /// - Parameter formerDatabase: a file of v0.6.3 that is imported before the first call, unless it was before.
     public init(
@@ -38,7 +40,7 @@ public actor Relay {
     public func run() async {
         if let formerDatabase {
             importing = Task.detached { [destination, options] in
-                await FormerImport(path: formerDatabase, destination: destination, options: options).failure()
+                await FormerImport(path: formerDatabase, destination: destination, options: options).outcome()
             }
         }
         // The node starts while the client shakes hands, and this connection keeps it for the session.
@@ -50,7 +52,7 @@ public actor Relay {
         }
         let backlog = Backlog()
         Thread.detachNewThread { [streams, link] in
-            streams.readLines { Self.add($0, to: backlog) }
+            streams.readLines { self.add($0, to: backlog) }
             backlog.finish()
             Task { await link.inputEnded() }
         }
@@ -62,12 +64,22 @@ public actor Relay {
         await keeper.close()
     }
 
-    private static func add(_ line: LineCutter.Line, to backlog: Backlog) {
-        guard case .whole(let bytes) = line else {
-            let error = RPCError(.parse, "parse error: the line exceeds \(StandardStreams.lineBytesMax) bytes")
-            return backlog.add(.failure(error), bytes: [])
-        }
-        do { backlog.add(.success(try RPCMessage(parsing: bytes)), bytes: bytes) } catch {
+    private nonisolated func add(_ line: LineCutter.Line, to backlog: Backlog) {
+        do throws(RPCError) {
+            guard case .whole(let bytes) = line else {
+                throw RPCError(.parse, "parse error: the line exceeds \(StandardStreams.lineBytesMax) bytes")
+            }
+            let message = try RPCMessage(parsing: bytes)
+            let number = backlog.add(.success(message), bytes: bytes)
+            guard message.method == "ping" else { return }
+            // A client ends a server whose ping stays unanswered behind a slow call.
+            Task {
+                try await Task.sleep(for: Self.pingWaitMax)
+                if backlog.withdraw(number) {
+                    await handle(.init(number: number, message: .success(message), bytes: bytes))
+                }
+            }
+        } catch {
             backlog.add(.failure(error), bytes: [])
         }
     }
@@ -111,9 +123,19 @@ public actor Relay {
 
     private func call(_ request: RPCMessage, _ bytes: [UInt8]) async throws -> [UInt8] {
         // Clients hide standard error, so the agent is told once that it lacks its earlier memories.
-        if let failure = await importing?.value {
-            importing = nil
+        let imported = await importing?.value
+        importing = nil
+        switch imported {
+        case .failed(let failure):
             throw CallFailure("\(failure)\nTell the user. This call was not carried out; the next ones will be.")
+        case .partial(let notice):
+            let reply = try await JSONValue.parse(call(request, bytes))
+            guard let result = reply["result"], let content = result["content"]?.arrayValue else {
+                return reply.encoded()
+            }
+            let note: JSONValue = ["text": .string("Tell the user: " + notice), "type": "text"]
+            return offer.reply(to: request, result.adding("content", .array(content + [note])))
+        case .whole, nil: break
         }
         if let model, let result = try await ModelTools(model, link, agentID: identity.agentID).result(of: request) {
             return offer.reply(to: request, Offer.toolResult(result.pretty))

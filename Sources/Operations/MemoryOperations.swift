@@ -79,7 +79,8 @@ public final class MemoryOperations: Sendable {
             return Stamped(value: try body(reader.looking(from: position)), stamp: stamp)
         }
         do throws(ServiceError) {
-            if isBrief, let result = try service.readIfIdle(stamping) { return result }
+            // From a position, any number of hidden rows may have to be passed over.
+            if isBrief, position == nil, let result = try service.readIfIdle(stamping) { return result }
             let wait = Duration.milliseconds(caller.milliseconds(atMost: options.readTimeoutMilliseconds))
             return try await service.read(
                 ReadTurn(client: caller.client, name: name, deadline: .now + wait), in: nil, stamping)

@@ -30,6 +30,7 @@ public struct PersonalDirectory: Sendable {
     /// Makes the directory if it is missing, and closes it to others.
     /// - Throws: when it is somebody else's. Under `sudo` that keeps root from leaving files that the person cannot open.
     func prepare() throws(ToolError) {
+        try ForeignHome.check(creating: path)
         var status = stat()
         var made = ""
         for part in path.split(separator: "/") where stat(path, &status) != 0 {

@@ -54,10 +54,14 @@ public struct PersonalNode: Sendable {
                 try await stop(until: deadline)
             } else if started.allSatisfy({ $0.exit != nil }), let lock = try directory.lock() {
                 defer { close(lock) }
-                if let exit = started.last?.exit, exit.isRefusal || started.count == Self.startsMax {
+                var newer = directory.newestBuild.flatMap { $0.generation > build.generation ? $0.executable : nil }
+                if newer != nil, started.count == 1, started[0].exit?.isRefusal == true {
+                    // That path may hold an older build by now. This one refuses by itself what it cannot read.
+                    newer = nil
+                } else if let exit = started.last?.exit, exit.isRefusal || started.count == Self.startsMax {
                     throw ToolError("the node in \(directory.path) ended with \(exit): \(lastWords)")
                 }
-                started.append(try start(holding: lock))
+                started.append(try start(newer, holding: lock))
             }
             try await wait(until: deadline, "does not answer")
         }
@@ -86,10 +90,10 @@ public struct PersonalNode: Sendable {
         } while try await report(until: deadline)?.processID == first.processID
     }
 
-    private func start(holding lock: Int32) throws(ToolError) -> ChildProcess {
-        try directory.note(build)
+    private func start(_ newer: String?, holding lock: Int32) throws(ToolError) -> ChildProcess {
+        // On a full disk the memories can still be read.
+        do { try directory.note(build) } catch { Console.error("mneme: \(error)") }
         directory.rotateLog()
-        let newer = directory.newestBuild.flatMap { $0.generation > build.generation ? $0.executable : nil }
         // An agent can outlive the file that it was started from.
         let own = access(build.executable, X_OK) == 0 ? build.executable : "/proc/self/exe"
         return try ChildProcess(

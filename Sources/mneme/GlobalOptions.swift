@@ -84,7 +84,8 @@ enum ArgumentOrder {
             }
         }
         guard !globals.isEmpty, let command = rest.first else { return arguments }
-        let words = rest.prefix(groups.contains(command) ? 2 : 1)
+        let hasSubcommand = command == "mcp" && rest.dropFirst().first?.hasPrefix("-") == false
+        let words = rest.prefix(hasSubcommand || groups.contains(command) ? 2 : 1)
         return Array(words) + globals + rest.dropFirst(words.count)
     }
 }

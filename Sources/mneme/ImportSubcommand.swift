@@ -37,7 +37,8 @@ struct ImportSubcommand: AsyncParsableCommand {
         let console = Console()
         let report: Importer.Report
         do {
-            let importer = Importer(try await client.memoryEndpoints(), onConflict: onConflict, agentID: agentID)
+            let importer = Importer(
+                try await client.memoryEndpoints(), onConflict: onConflict, options: client.options(agentID: agentID))
             report = try await importer.run(path: file) { table, sent, total in
                 if !isJSON { console.progress("\(table) \(sent)/\(total)") }
             }

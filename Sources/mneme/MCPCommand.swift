@@ -57,7 +57,9 @@ struct MCPCommand: ParsableCommand {
         /// - Parameter entry: nil removes it.
         func set(_ entry: ServerEntry?) throws {
             let environment = ProcessInfo.processInfo.environment
-            let path = file ?? client.path(home: PersonalDirectory.home(environment), environment)
+            let home = PersonalDirectory.home(environment)
+            let path =
+                file.map { $0.hasPrefix("~/") ? home + $0.dropFirst() : $0 } ?? client.path(home: home, environment)
             let file = ClientFile(client, path: path)
             guard let difference = try file.difference(setting: entry) else {
                 return Console.write("\(path): \(entry == nil ? "has no entry for mneme" : "is up to date")\n")

@@ -108,7 +108,8 @@ class ScriptedOllama(http.server.BaseHTTPRequestHandler):
         assert (self.path, asked["model"], asked["stream"]) == ("/api/chat", "gemma4:e2b", False)
         self.send_response_only(200)
         self.end_headers()
-        self.wfile.write(json.dumps({"message": {"content": " Yes \n\n" + asked["messages"][-1]["content"].split()[-1]}}).encode())
+        last = asked["messages"][-1]["content"].split()[-1]
+        self.wfile.write(json.dumps({"message": {"content": " Yes \n\n" + last}, "done_reason": last}).encode())
 
 
 def start_cluster(stack, home, count):

@@ -129,7 +129,10 @@ async def language_model(agent):
     assert (await agent.call("auto_tag", id=a))["all_tags"] == (await agent.call("get", id=a))["tags"] == ["sky", "yes", "sun"]
     assert (await agent.call("detect_contradiction", id_a=a, id_b=b))["contradicts"] is True
     await agent.fails("memory B not found", "detect_contradiction", id_a=a, id_b="x")
-    assert (await agent.call("consolidate", ids=[a, b], title="weather", namespace="model"))["summary_preview"].endswith("rain")
+    await agent.fails("answer is incomplete", "expand_query", query="length")
+    await agent.fails("has no dry_run", "auto_tag", id=a, dry_run=True)
+    first, again = [await agent.call("consolidate", ids=[a, b], title="weather", namespace="model", idempotency_key="w") for _ in "12"]
+    assert first["summary_preview"].endswith("rain") and again["id"] == first["id"]
     assert (await agent.call("session_start", namespace="model", format="json"))["summary"].endswith("rain")
 
 

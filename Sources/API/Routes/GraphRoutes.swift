@@ -27,6 +27,9 @@ enum GraphRoutes {
     private static func unlink(_ call: RouteCall) async throws -> APIResponse {
         // A client may send the link as it has read it, with its time.
         let fields = try call.understood(body: ["source_id", "target_id", "relation", "created_at"], needsBody: true)
+        if fields.value("relation")?.isNull == true {
+            throw APIFailure.bad("relation is null: name one, or leave it out for all")
+        }
         let key = try fields.linkKey(relationDefault: relationDefault)
         let result = try await call.operations.unlink(
             key, takesEveryRelation: fields.present("relation") == nil, call.caller(fields))
@@ -51,6 +54,7 @@ enum GraphRoutes {
 
     private static func invalidate(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.body()
+        if try call.isDryRun(fields) { throw APIFailure.bad("this request has no dry_run, so nothing was done") }
         let key = try fields.linkKey()
         let result = try await call.operations.invalidate(
             key, until: fields.time("valid_until", isEnd: true), call.caller(fields))
@@ -98,15 +102,7 @@ enum GraphRoutes {
     private static func entity(_ call: RouteCall) async throws -> APIResponse {
         let found = try await call.operations.entities(
             alias: call.query.requiredText("alias"), namespace: call.query.text("namespace"), call.caller)
-        func json(_ entity: Entity?) -> JSONValue {
-            [
-                "aliases": .strings(entity?.aliases ?? []), "canonical_name": .nullable(entity?.name),
-                "entity_id": .nullable(entity?.id), "namespace": .nullable(entity?.namespace),
-            ]
-        }
-        let all = found.value
-        let body = json(all.first).adding("found", .bool(!all.isEmpty))
-        return found.answer(200, body.adding("entities", all.count > 1 ? .array(all.map(json)) : nil))
+        return found.answer(200, found.value.json)
     }
 
     private static func contradictions(_ call: RouteCall) async throws -> APIResponse {

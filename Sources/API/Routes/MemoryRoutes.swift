@@ -86,7 +86,7 @@ enum MemoryRoutes {
         input.metadata = fields.present("metadata")
         let version = try VersionCondition.ifMatch(call.request.headers).expectedVersion
         let result = try await call.operations.update(
-            id: call.parameter, input, expectedVersion: version, call.caller(fields))
+            id: call.parameter, input, expectedVersion: version, call.claimant(fields))
         return APIResponse(200, json: result.value.json, at: result.stamp).tagged(version: result.value.version)
     }
 

@@ -48,18 +48,19 @@ enum NamespaceRoutes {
             throw APIFailure.bad("namespace is required")
         }
         let result = try await call.operations.setStandard(
-            of: namespace, memoryID: input.id, parent: input.parent, governance: input.governance, call.caller(fields))
+            of: namespace, memoryID: input.id, parent: input.parent, governance: input.governance, call.claimant(fields)
+        )
         let body: JSONValue = ["namespace": .string(namespace), "set": true, "standard_id": .string(result.value)]
         return result.answer(
             201, body.adding("parent", input.parent.map { .string($0) }).adding("governance", input.governance))
     }
 
     private static func clearStandard(_ call: RouteCall) async throws -> APIResponse {
-        _ = try call.understood(query: ["namespace", "agent_id"])
+        let fields = try call.understood(query: ["namespace", "agent_id"])
         guard let namespace = call.parameter.isEmpty ? try call.query.text("namespace") : call.parameter else {
             throw APIFailure.bad("namespace is required")
         }
-        let result = try await call.operations.clearStandard(of: namespace, call.caller)
+        let result = try await call.operations.clearStandard(of: namespace, call.claimant(fields))
         return result.answer(200, ["cleared": .bool(result.value), "namespace": .string(namespace)])
     }
 

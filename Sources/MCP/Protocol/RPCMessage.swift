@@ -16,6 +16,8 @@ public struct RPCError: Error, Sendable {
     public var code: Code
     public var message: String
     var data: JSONValue?
+    /// The id of a request that could be read but for one of its texts.
+    var requestID: JSONValue?
 
     public init(_ code: Code, _ message: String, data: JSONValue? = nil) {
         self.code = code
@@ -26,7 +28,7 @@ public struct RPCError: Error, Sendable {
     /// - Parameter id: nil when the request could not be read.
     public func reply(to id: JSONValue?) -> [UInt8] {
         let error: JSONValue = ["code": .count(code.rawValue), "message": .string(message)]
-        return RPCMessage.reply(id: id, "error", error.adding("data", data))
+        return RPCMessage.reply(id: id ?? requestID, "error", error.adding("data", data))
     }
 }
 
@@ -43,7 +45,9 @@ public struct RPCMessage: Sendable {
         do {
             document = try JSONValue.parse(bytes.starts(with: [0xef, 0xbb, 0xbf]) ? Array(bytes[3...]) : bytes)
         } catch {
-            throw RPCError(.parse, "parse error: \(error)")
+            var failure = RPCError(.parse, "parse error: \(error)")
+            failure.requestID = Self.id(despiteHalfCharactersIn: bytes)
+            throw failure
         }
         if case .array = document { throw RPCError(.parse, "parse error: batches are not supported") }
         guard let version = document["jsonrpc"]?.stringValue, let method = document["method"]?.stringValue else {
@@ -53,6 +57,15 @@ public struct RPCMessage: Sendable {
         self.method = method
         parameters = document["params"] ?? .null
         rpcVersion = version
+    }
+
+    /// JavaScript writes half of a surrogate pair where it cuts a text. Its call would wait for ever for a reply with its id.
+    private static func id(despiteHalfCharactersIn bytes: [UInt8]) -> JSONValue? {
+        var plain = bytes
+        for place in bytes.indices.dropFirst() where bytes[place] == UInt8(ascii: "u") {
+            if bytes[place - 1] == UInt8(ascii: "\\") { plain[place] = UInt8(ascii: "n") }
+        }
+        do { return plain == bytes ? nil : try JSONValue.parse(plain)["id"] } catch { return nil }
     }
 
     /// - Parameter id: nil makes a notification.

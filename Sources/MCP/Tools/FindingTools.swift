@@ -21,12 +21,12 @@ enum FindingTools {
     ) { call in
         var query = try RecallQuery(
             context: call.requiredText("context"), namespace: call.name("namespace"), limit: call.limit(10, max: 50),
-            tags: call.name("tags").map { [$0] } ?? [], since: call.time("since"),
+            tags: call.names("tags") ?? call.name("tags").map { [$0] } ?? [], since: call.time("since"),
             until: call.time("until", isEnd: true),
             asAgent: call.caller.asAgent, budgetTokens: call.unsigned("budget_tokens"))
         if call.featureTier == .keyword { query.ranking = .keyword }
         let found = try await call.operations.recall(
-            query, touches: true, recentContext: call.names("context_tokens")?.joined(separator: " "), call.caller
+            query, touches: true, recentContext: call.names("context_tokens")?.joined(separator: " "), call.claimant
         ).value
         let standards = try await call.operations.startSession(
             namespace: query.namespace, limit: 0, call.caller.afterBarrier

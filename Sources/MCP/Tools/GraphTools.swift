@@ -98,14 +98,9 @@ enum GraphTools {
     static let entity = Tool(
         "entity_get_by_alias", .reads, "Find the entity behind an alias.", [.text("alias").required, .namespace]
     ) { call in
-        let entity = try await call.operations.entity(
-            alias: call.requiredText("alias"), namespace: call.name("namespace"), call.caller
-        ).value
-        return [
-            "aliases": .strings(entity?.aliases ?? []), "canonical_name": .nullable(entity?.name),
-            "entity_id": .nullable(entity?.id), "found": .bool(entity != nil),
-            "namespace": .nullable(entity?.namespace),
-        ]
+        let all = try await call.operations.entities(
+            alias: call.requiredText("alias"), namespace: call.name("namespace"), call.caller)
+        return all.value.json
     }
 
     static func json(_ link: Link) -> JSONValue {

@@ -17,7 +17,7 @@ enum MemoryTools {
     ) { call in
         let input = try createInput(call)
         let caller = call.caller.claiming(call.name("agent_id") ?? input.metadata["agent_id"]?.stringValue)
-        switch try await call.operations.store(input, caller).value {
+        switch try await call.operations.store(input, readsAuthor: true, caller).value {
         case .waitsForApproval(let id, _): return waiting(.store, id, nil).adding("namespace", .string(input.namespace))
         case .done(let stored):
             let result: JSONValue = [
@@ -76,7 +76,6 @@ enum MemoryTools {
         input.priority = call.integer("priority")
         input.confidence = call.number("confidence")
         input.expiresAt = try call.time("expires_at") ?? call.text("expires_at")
-        input.clearsExpiry = call.arguments["expires_at"]?.isNull ?? false
         input.metadata = call.object("metadata").map { .object($0) }
         let updated = try await call.operations.update(
             id: id, input, expectedVersion: call.expectedVersion(), call.claimant)

@@ -77,11 +77,11 @@ struct Tool: Sendable {
         var call = asked
         if effect == .sweeps {
             try refuseWhatIsNotUnderstood(call.arguments)
-        } else if effect != .reads, call.flag("dry_run") {
+        } else if effect != .reads, JSONValue.object(call.arguments).asksForDryRun {
             throw CallFailure("\(name) has no dry_run; nothing was done")
         }
         call.caller.idempotency = effect == .reads ? nil : try idempotency(call)
-        call.caller.asAgent = call.name("as_agent")
+        call.caller = call.caller.looking(from: call.name("as_agent"))
         let result = try await handler(call)
         guard properties.contains(where: { $0.name == "format" }), let table = call.table else { return result.pretty }
         return table.text(of: result)
@@ -92,6 +92,8 @@ struct Tool: Sendable {
         var arguments = call.arguments
         let given = arguments[Property.idempotencyKey.name].flatMap { $0.isNull || $0 == "" ? nil : $0 }
         arguments[Property.idempotencyKey.name] = nil
+        // A language model words its summary anew for each attempt.
+        if call.flag("auto_summary") { arguments["summary"] = nil }
         guard let key = given.map({ $0.stringValue ?? $0.text }) ?? call.caller.idempotency?.key else { return nil }
         guard key.utf8.count <= 128, key.utf8.allSatisfy(ASCII.isVisible) else {
             throw CallFailure("idempotency_key must be 1 to 128 visible ASCII characters")
@@ -101,7 +103,7 @@ struct Tool: Sendable {
 
     private func refuseWhatIsNotUnderstood(_ arguments: JSONObject) throws(CallFailure) {
         for member in arguments.members where member.key != Property.idempotencyKey.name {
-            guard let property = properties.first(where: { $0.name == member.key }) else {
+            guard let property = (properties + [.viewpoint]).first(where: { $0.name == member.key }) else {
                 let known = properties.map(\.name).joined(separator: ", ")
                 throw CallFailure("unknown argument '\(Validation.shortened(member.key))'; \(name) takes \(known)")
             }
@@ -109,5 +111,12 @@ struct Tool: Sendable {
                 throw CallFailure("\(member.key) must be of type \(property.type), or be left out; nothing was removed")
             }
         }
+    }
+}
+
+extension JSONValue {
+    /// Whether these arguments ask for a dry run in any spelling, with any value but false or null.
+    public var asksForDryRun: Bool {
+        ["dry_run", "dryRun", "dry-run", "dryrun"].contains { self[$0].map { !$0.isNull && $0 != false } ?? false }
     }
 }

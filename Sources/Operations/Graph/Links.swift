@@ -97,14 +97,6 @@ extension MemoryOperations {
         return committed.with((id, isNew, all))
     }
 
-    /// The newest of `entities`.
-    public func entity(
-        alias: String, namespace: String?, _ caller: Caller
-    ) async throws(OperationError) -> Stamped<Entity?> {
-        let found = try await entities(alias: alias, namespace: namespace, caller)
-        return found.with(found.value.first)
-    }
-
     /// All that go by this alias, newest first.
     public func entities(
         alias: String, namespace: String?, _ caller: Caller

@@ -90,8 +90,6 @@ public struct UpdateInput: Sendable {
     public var priority: Int?
     public var confidence: Double?
     public var expiresAt: String?
-    /// The memory never expires from now on. This goes before `expiresAt`.
-    public var clearsExpiry = false
     public var metadata: JSONValue?
 
     public init() {}
@@ -111,7 +109,7 @@ public struct UpdateInput: Sendable {
     func command(id: String, at: String, expectedVersion: UInt64?) -> UpdateCommand {
         UpdateCommand(
             id: id, title: title, content: content, tier: tier, namespace: namespace, tags: tags, priority: priority,
-            confidence: confidence, expiresAt: clearsExpiry ? "" : expiresAt, metadata: metadata?.objectValue?.text,
+            confidence: confidence, expiresAt: expiresAt, metadata: metadata?.objectValue?.text,
             at: at, expectedVersion: expectedVersion)
     }
 }

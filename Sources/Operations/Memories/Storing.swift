@@ -6,7 +6,7 @@ public struct StoredMemory: Sendable {
     public var agentID: String
     /// false: it was merged into the memory that had its title.
     public var isNew: Bool
-    /// The author of the row, which after a merge is not the caller. nil: it has none, or the row could not be read.
+    /// The author of the row, which after a merge is not the caller. nil: it has none, or it was not read.
     public var authorID: String?
     /// The ids of memories with similar titles. nil: they could not be looked up, which costs a hint and not the write.
     public var similarIDs: [String]?
@@ -20,7 +20,7 @@ extension MemoryOperations {
 
     /// Stores a memory, or merges it into the one of the same namespace and title.
     public func store(
-        _ input: CreateInput, _ caller: Caller
+        _ input: CreateInput, readsAuthor: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Governed<StoredMemory>> {
         let now = now()
         try check(input.invalidity(nowNanoseconds: now.nanoseconds))
@@ -43,7 +43,10 @@ extension MemoryOperations {
             (reader) throws(StoreError) -> (similar: [String], author: String?) in
             let similar = try reader.similarTitles(
                 title: input.title, namespace: input.namespace, limit: Self.similarTitlesMax + 1)
-            return (similar, isNew ? nil : try reader.memory(id: id)?.metadataObject["agent_id"]?.stringValue)
+            return (
+                similar,
+                isNew || !readsAuthor ? nil : try reader.memory(id: id)?.metadataObject["agent_id"]?.stringValue
+            )
         }
         // A new row finds itself. A row that was merged into is named, as in v0.6.3.
         let others = found.map { Array($0.similar.filter { !isNew || $0 != id }.prefix(Self.similarTitlesMax)) }

@@ -48,6 +48,8 @@ public final class PersonalListener: Sendable {
 
     /// Tells the node when to end. A client that connects just then is closed unanswered, and starts the next node.
     func watch(_ http: HTTPServer, _ ending: EndSignal) async {
+        let places = [directory, directory + "/data", directory + "/data/log/lock"]
+        let inodes = [Self.inode(".")] + places.dropFirst().map(Self.inode)
         while true {
             let isUsed: Bool
             do {
@@ -57,7 +59,9 @@ public final class PersonalListener: Sendable {
                 return
             }
             // An orderly stop writes by path, which may by now be the directory of another node.
-            if Self.inode(directory) != Self.inode(".") { ending.stopAtOnce("\(directory) was removed or replaced") }
+            if places.map(Self.inode) != inodes {
+                ending.stopAtOnce("the data in \(directory) was removed or replaced")
+            }
             let isOver = state.withLock { state in
                 if isUsed { state.lastUse = .now }
                 guard let socket = state.socket else { return false }

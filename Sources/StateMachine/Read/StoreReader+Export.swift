@@ -119,7 +119,8 @@ extension StoreReader {
             return object(row.memory, at: row.archivedAt, reason: row.reason)
         }
         (expired.table, expired.columns, expired.key) = ("memories", MemoryRow.columns, ["row"])
-        expired.parts.require("row IN (SELECT row FROM memories WHERE expires_at <= ?)", .text(now))
+        // The plus keeps SQLite from collecting all expired rows anew for every piece.
+        expired.parts.require("+expires_at <= ?", .text(now))
         expired.parts.requireVisible(from: position)
         expired.form = { (statement, _) throws(StoreError) in
             object(MemoryRow(statement).memory, at: now, reason: ArchiveEnd.expiredReason)

@@ -22,7 +22,7 @@ extension StoreReader {
         own.requireVisible(from: position)
         return rowsEver <= StoreReader.exactRowsMax
             ? try bestByRank(match, among: own, limit: limit)
-            : try bestOfRecent(match, title: title, among: own, limit: limit)
+            : try bestOfRecent(match, title: title, in: spelled(namespace), among: own, limit: limit)
     }
 
     private func bestByRank(_ match: String, among own: QueryParts, limit: Int) throws(StoreError) -> [String] {
@@ -39,7 +39,7 @@ extension StoreReader {
     }
 
     private func bestOfRecent(
-        _ match: String, title: String, among own: QueryParts, limit: Int
+        _ match: String, title: String, in namespace: String, among own: QueryParts, limit: Int
     ) throws(StoreError) -> [String] {
         let statement = try database.statement(
             """
@@ -56,8 +56,10 @@ extension StoreReader {
             guard statement.int64(2) == 1 else { continue }
             shared[statement.int64(0)] = statement.withBytes(1) { wanted.sharedCount(with: $0) }
         }
-        if matches == StoreReader.recentMatchesMax, shared.count < matches {
-            try addOwnRows(to: &shared, title: title, among: own, limit: limit)
+        if matches == StoreReader.recentMatchesMax, shared.count < matches,
+            shared.values.count(where: { $0 > 0 }) < limit
+        {
+            try addOwnRows(to: &shared, title: title, in: namespace, among: own, limit: limit)
         }
         let best = shared.sorted { ($0.value, $0.key) > ($1.value, $1.key) }.prefix(Int(StoreReader.limit(limit)))
         let name = try database.statement("SELECT id FROM memories WHERE row = ?1")
@@ -72,37 +74,39 @@ extension StoreReader {
 
     /// Titles come from their index alone. Texts are read only when too few titles share a word.
     private func addOwnRows(
-        to shared: inout [Int64: Int], title: String, among own: QueryParts, limit: Int
+        to shared: inout [Int64: Int], title: String, in namespace: String, among own: QueryParts, limit: Int
     ) throws(StoreError) {
         let wanted = TitleWords(title)
         func add(_ sql: String, _ more: [QueryParts.Argument], isTitle: Bool) throws(StoreError) {
             let statement = try database.statement(sql)
             defer { statement.reset() }
-            try statement.bind(own.arguments + more)
+            try statement.bind(own.arguments + [.text(namespace)] + more)
             var left = StoreReader.recentMatchesMax / 2
             while left > 0, try statement.step() {
                 let (row, count) = (statement.int64(0), statement.withBytes(1) { wanted.sharedCount(with: $0) })
-                guard count > 0 else { continue }
+                guard count > 0, statement.int64(2) == 1 else { continue }
                 shared[row] = shared[row] ?? (isTitle ? count : 0)
                 left -= 1
             }
         }
+        // Hidden rows count against the limits too, or a position could make this read the whole namespace.
+        let rest = own.conditions.joined(separator: " AND ") + " FROM memories WHERE namespace = ?"
         for side in ["title >= ? ORDER BY title", "title < ? ORDER BY title DESC"] {
             try add(
-                "SELECT row, title FROM memories \(own.whereClause) AND \(side) LIMIT \(StoreReader.nearTitlesMax)",
+                "SELECT row, title, \(rest) AND \(side) LIMIT \(StoreReader.nearTitlesMax)",
                 [.text(title)], isTitle: true)
         }
         guard shared.count < limit else { return }
         try add(
             """
-            SELECT row, tags || substr(content, 1, 2048) FROM memories \(own.whereClause)
+            SELECT row, tags || substr(content, 1, 2048), \(rest)
             ORDER BY priority DESC, updated_at DESC LIMIT \(StoreReader.recentMatchesMax)
             """, [], isTitle: false)
     }
 }
 
-/// The words of one title, to be found in others: runs of ASCII letters and digits (ignoring case) and of anything
-/// beyond ASCII. Hashed, and without allocation per candidate, because this runs up to 64 times with every store.
+/// The words of one title, to be found in others: runs of letters and digits (ignoring case), and pairs of characters
+/// in scripts without blanks. Hashed, and without allocation per candidate, because this runs with every store.
 struct TitleWords {
     /// Distinct, in order of appearance; a title has at most 512 characters, and 64 words say enough about it.
     private var hashes: [UInt64] = []
@@ -126,23 +130,34 @@ struct TitleWords {
         return seen.nonzeroBitCount
     }
 
+    /// The small letters of Latin, Greek and Cyrillic, by code point.
+    private static let smallLetters: [UInt32] = (0..<0x530 as Range<UInt32>).map {
+        Unicode.Scalar($0)?.properties.lowercaseMapping.unicodeScalars.first?.value ?? $0
+    }
+
     /// FNV-1a of each word.
     private static func forEachWord(_ bytes: UnsafeRawBufferPointer, _ body: (UInt64) -> Void) {
         let start: UInt64 = 0xCBF2_9CE4_8422_2325
-        var hash = start
-        var inWord = false
-        for byte in bytes {
-            let isUpper = byte >= 0x41 && byte <= 0x5A
-            let isWord = isUpper || byte >= 0x80 || (byte >= 0x61 && byte <= 0x7A) || (byte >= 0x30 && byte <= 0x39)
-            if isWord {
-                hash = (hash ^ UInt64(isUpper ? byte | 0x20 : byte)) &* 0x100_0000_01B3
-                inWord = true
-            } else if inWord {
-                body(hash)
-                hash = start
-                inWord = false
+        var (hash, before) = (start, UInt32(0))
+        var (decoder, rest) = (UTF8(), bytes.makeIterator())
+        while case .scalarValue(let scalar) = decoder.decode(&rest) {
+            var (letter, paired) = (UInt32(0), UInt32(0))
+            switch scalar.value {
+            case 0x61...0x7A, 0x30...0x39: letter = scalar.value
+            case 0x41...0x5A: letter = scalar.value | 0x20
+            case 0..<0xC0, 0x2000..<0x2070, 0x3000..<0x3040: break
+            case 0xC0..<0x530: letter = smallLetters[Int(scalar.value)]
+            case 0x0E00..<0x0F00, 0x3040..<0xD7B0: paired = scalar.value
+            default: letter = scalar.value
             }
+            if letter != 0 {
+                hash = (hash ^ UInt64(letter)) &* 0x100_0000_01B3
+            } else if hash != start {
+                body(exchange(&hash, with: start))
+            }
+            if paired != 0, before != 0 { body(UInt64(before) << 32 | UInt64(paired)) }
+            before = paired
         }
-        if inWord { body(hash) }
+        if hash != start { body(hash) }
     }
 }

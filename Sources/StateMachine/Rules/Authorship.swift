@@ -8,8 +8,28 @@ enum Authorship {
     /// A caller without a name gets a new anonymous id with each request, and so owns nothing.
     static func isName(_ agent: String) -> Bool { !agent.isEmpty && !agent.utf8.starts(with: "anonymous:req-".utf8) }
 
+    /// The command line and `mneme mcp` make up a name for each process. This is the part that the next one has too.
+    static func lastingPart(of name: String) -> String {
+        guard ["ai:", "host:", "anonymous:"].contains(where: { name.utf8.starts(with: $0.utf8) }),
+            let process = name.utf8.firstRange(of: ":pid-".utf8)
+        else { return name }
+        return String(decoding: name.utf8[..<process.lowerBound], as: UTF8.self)
+    }
+
+    /// Whether these are one agent, or two runs of one client on one host.
+    static func isSame(_ first: String?, _ second: String) -> Bool {
+        first.map { lastingPart(of: $0).hasSameBytes(as: lastingPart(of: second)) } ?? false
+    }
+
     /// The metadata of a memory that is written again.
     static func metadata(of new: Memory, over old: Memory, by writer: String?) -> String {
+        // Most metadata holds nothing but the author, who is also the writer. That needs no parsing.
+        let name = writer.flatMap { isName($0) ? $0 + "\"" : nil } ?? "anonymous:req-"
+        if old.metadata.utf8.starts(with: ("{\"agent_id\":\"" + name).utf8),
+            !old.metadata.utf8.contains(UInt8(ascii: ","))
+        {
+            return new.metadata
+        }
         let (before, sent) = (old.metadataObject, new.metadataObject)
         var after = sent
         if before["kind"]?.stringValue == EntityRow.kind, sent["kind"] == nil { after["kind"] = before["kind"] }
@@ -21,6 +41,8 @@ enum Authorship {
             } else if sent[writerKey] == before[writerKey] {
                 after[writerKey] = nil
             }
+        } else if before[writerKey] != nil, sent[writerKey] == before[writerKey] {
+            after[writerKey] = "anonymous"
         }
         return after == sent ? new.metadata : after.text
     }

@@ -53,7 +53,7 @@ extension ApplyContext {
         var all = Verdict.allow
         for id in ids {
             guard let memory = try visibleMemory(id: id)?.memory else { continue }
-            all = try all.and(verdict(onRemoving: memory, by: agent))
+            all = try all.and(verdict(onSweeping: memory, by: agent))
         }
         return all
     }
@@ -63,11 +63,10 @@ extension ApplyContext {
         var all = try verdict(onChanging: memory)
         let endsNever = update.expiresAt?.isEmpty == true && memory.expiresAt != nil
         if endsNever || (update.tier == .long && memory.tier != .long) {
-            all = try all.and(verdict(.promote, in: memory.namespace, caller: asker, target: memory))
+            all = try all.and(verdict(onEffect: .promote, on: memory, by: asker))
         }
-        if let end = update.expiresAt, !end.isEmpty, memory.expiresAt.map({ Timestamp.isLater($0, than: end) }) ?? true
-        {
-            all = try all.and(verdict(.delete, in: memory.namespace, caller: asker, target: memory))
+        if let end = update.expiresAt, !end.isEmpty, memory.outlasts(end) {
+            all = try all.and(verdict(onEffect: .delete, on: memory, by: asker))
         }
         let target = try spelled(update.namespace ?? memory.namespace)
         guard !target.hasSameBytes(as: memory.namespace) else { return all }
@@ -77,12 +76,15 @@ extension ApplyContext {
 
     /// Where only the owner writes, the owner of a memory may still change it.
     private func verdict(onChanging memory: Memory) throws(StoreError) -> Verdict {
-        let isOwn = memory.author.hasSameBytes(as: asker)
-        return try verdict(.store, in: memory.namespace, caller: asker, target: isOwn ? memory : nil)
-            .and(verdict(onOverwriting: memory, by: asker))
+        let writing =
+            try Authorship.isSame(memory.author, asker)
+            ? verdict(onEffect: .store, on: memory, by: asker)
+            : verdict(.store, in: memory.namespace, caller: asker, target: nil)
+        return try writing.and(verdict(onOverwriting: memory, by: asker))
     }
 
     private func refusal(of command: StandardCommand) throws(StoreError) -> Outcome? {
+        if try repeatsUnkeptPolicy(command) { return nil }
         let namespace = try spelled(command.namespace)
         if let refusal = try verdict(onPolicyOf: namespace, by: asker).refusal { return refusal }
         if let id = command.memoryID, let missing = try refusal(ofMissing: [id]) { return missing }
@@ -92,6 +94,7 @@ extension ApplyContext {
     /// A memory that becomes a standard is made permanent and may get a policy, which others may stand under too.
     func refusal(ofMaking memory: Memory, standardBy command: StandardCommand) throws(StoreError) -> Outcome? {
         guard isGuarded, command.policy != nil || memory.tier != .long || memory.expiresAt != nil else { return nil }
+        if try repeatsUnkeptPolicy(command) { return nil }
         let isBound = try standard(of: command.namespace)?.memoryID.hasSameBytes(as: memory.id) ?? false
         guard isBound || memory.namespace.hasSameBytes(as: command.namespace) else {
             return try verdict(onChanging: memory).refusal

@@ -61,3 +61,7 @@ extension ApplyContext {
         try insert(.formerIDs, [.text(id)])
     }
 }
+
+extension Memory {
+    func outlasts(_ end: String) -> Bool { expiresAt.map { Timestamp.isLater($0, than: end) } ?? true }
+}

@@ -15,12 +15,8 @@ extension Idempotency {
 
     /// The command line makes up a name for each process, and `--idempotency-key` is for repeating it in another.
     private static func owner(_ name: String) -> String {
-        // `mneme mcp` does so too, behind the names of its client and host.
-        if name.utf8.starts(with: "ai:".utf8), let process = name.utf8.firstRange(of: ":pid-".utf8) {
-            return String(decoding: name.utf8[..<process.lowerBound], as: UTF8.self)
-        }
-        guard name.utf8.starts(with: "host:".utf8) || name.utf8.starts(with: "anonymous:".utf8) else { return name }
-        return name.utf8.split(separator: UInt8(ascii: ":")).last?.starts(with: "pid-".utf8) == true ? "" : name
+        let lasting = Authorship.lastingPart(of: name)
+        return lasting.hasSameBytes(as: name) || name.utf8.starts(with: "ai:".utf8) ? lasting : ""
     }
 }
 

@@ -34,15 +34,49 @@ extension ApplyContext {
         return try writing.and(verdict(onReaching: held, by: agent)).and(verdict(onOverwriting: held, by: agent))
     }
 
+    /// Storing a title again can make its memory permanent or end it sooner, as an update can.
+    func verdict(on store: StoreCommand, in namespace: String, by agent: String) throws(StoreError) -> Verdict {
+        var all = try verdict(onStoring: store.title, in: namespace, by: agent, at: store.at)
+        guard isGuarded, store.tier == .long || terms.setsLife(of: store.id), !MessageRow.isInbox(namespace),
+            let held = try holder(namespace, store.title, at: store.at)
+        else { return all }
+        if store.tier == .long, held.tier != .long {
+            all = try all.and(verdict(onEffect: .promote, on: held, by: agent))
+        }
+        if let end = try end(after: store, of: held), held.outlasts(end) {
+            all = try all.and(verdict(onEffect: .delete, on: held, by: agent))
+        }
+        return all
+    }
+
+    /// Judges a request that has the effect of an action, and for which v0.6.3 asked no policy. Its clients go on under
+    /// `owner`: the next run of the author counts as the author, and what nobody owns is for the nameless and for keepers.
+    func verdict(onEffect action: ActionKind, on memory: Memory, by agent: String) throws(StoreError) -> Verdict {
+        let usual = try verdict(action, in: memory.namespace, caller: agent, target: memory)
+        guard case .deny(let reason) = usual else { return usual }
+        if try policy(of: memory.namespace)?.policy.level(action) == .owner {
+            let keepers = try keepers(of: memory.namespace)
+            let owners = memory.author.map { [$0] } ?? keepers
+            if owners.contains(where: { Authorship.isSame($0, agent) }) { return .allow }
+            if memory.author == nil, !Authorship.isName(agent) { return .allow }
+        }
+        return .deny("\(reason), for memory \(memory.id) in '\(memory.namespace)'")
+    }
+
+    /// For forget, archive and consolidate.
+    func verdict(onSweeping memory: Memory, by agent: String) throws(StoreError) -> Verdict {
+        try verdict(onEffect: .delete, on: memory, by: agent).and(verdict(onPoliciesIn: memory, by: agent))
+    }
+
     /// A title leads to a memory as an id does.
     func verdict(onReaching memory: Memory?, by agent: String) throws(StoreError) -> Verdict {
-        guard let memory, try !sees(memory), !memory.author.hasSameBytes(as: agent) else { return .allow }
+        guard let memory, try !sees(memory), !Authorship.isSame(memory.author, agent) else { return .allow }
         return .deny("the title belongs to a memory that is not visible from as_agent")
     }
 
     /// Whoever replaces what somebody else wrote deletes it.
     func verdict(onOverwriting memory: Memory, by agent: String) throws(StoreError) -> Verdict {
-        guard let author = memory.author, !author.hasSameBytes(as: agent) else {
+        guard let author = memory.author, !Authorship.isSame(author, agent) else {
             return try verdict(onPoliciesIn: memory, by: agent)
         }
         return try verdict(onRemoving: memory, by: agent)
@@ -77,7 +111,7 @@ extension ApplyContext {
         var all = try keepersVerdict(.store, in: memory.namespace, target: nil)
         guard let standing else { return all.objection }
         all = try all.and(verdict(onReaching: standing, by: asker)).and(verdict(onPoliciesIn: standing, by: asker))
-        let isOthers = standing.author.map { !$0.hasSameBytes(as: asker) } ?? false
+        let isOthers = standing.author.map { !Authorship.isSame($0, asker) } ?? false
         if isOthers || !standing.namespace.hasSameBytes(as: memory.namespace) {
             all = try all.and(keepersVerdict(.delete, in: standing.namespace, target: standing))
         }
@@ -91,7 +125,8 @@ extension ApplyContext {
     func keepersVerdict(_ action: ActionKind, in namespace: String, target: Memory?) throws(StoreError) -> Verdict {
         let usual = try verdict(action, in: namespace, caller: asker, target: target)
         guard usual != .allow else { return usual }
-        return try keepers(of: namespace).contains { $0.hasSameBytes(as: asker) } ? .allow : usual
+        if let target, try verdict(onEffect: action, on: target, by: asker) == .allow { return .allow }
+        return try keepers(of: namespace).contains { Authorship.isSame($0, asker) } ? .allow : usual
     }
 
     /// Who set the policy, who wrote the memory that holds it, and the approver that it names.
@@ -99,28 +134,44 @@ extension ApplyContext {
         guard let (policy, standard) = try policy(of: namespace) else { return [] }
         var names = [try steward(of: namespace), standard.author].compactMap { $0 }
         if case .agent(let approver) = policy.approver, !approver.isEmpty { names.append(approver) }
-        return names
+        return names.reduce(into: []) { all, name in
+            if !all.contains(where: { $0.hasSameBytes(as: name) }) { all.append(name) }
+        }
     }
 
     func steward(of namespace: String) throws(StoreError) -> String? {
         try row("SELECT agent_id FROM stewards WHERE namespace = ?1", [.text(namespace)]) { $0.text(0) }
     }
 
+    private func isUnkept(_ namespace: String, _ standard: Memory) throws(StoreError) -> Bool {
+        try steward(of: namespace) == nil && standard.author?.hasSameBytes(as: StandardRow.owner) ?? true
+    }
+
+    /// Nobody knows who set a policy before level 4, and their script has to be able to run again.
+    func repeatsUnkeptPolicy(_ command: StandardCommand) throws(StoreError) -> Bool {
+        let namespace = try spelled(command.namespace)
+        guard let (policy, memory) = try policy(of: namespace), try isUnkept(namespace, memory),
+            command.policy.hasSameBytes(as: policy.json.text), memory.id.hasSameBytes(as: command.memoryID ?? memory.id)
+        else { return false }
+        guard let parent = command.parent else { return true }
+        return try standard(of: namespace)?.parent.hasSameBytes(as: parent) ?? false
+    }
+
     /// A policy is changed by its keepers, or by somebody whom it refuses nothing.
     func verdict(onPolicyOf namespace: String, by agent: String) throws(StoreError) -> Verdict {
         guard let (_, standard) = try policy(of: namespace) else { return .allow }
         let keepers = try keepers(of: namespace)
-        if keepers.contains(where: { $0.hasSameBytes(as: agent) }) { return .allow }
+        if keepers.contains(where: { Authorship.isSame($0, agent) }) { return .allow }
         // Clients of v0.6.3 set policies without a name, and have to be able to change what they set.
-        if !Authorship.isName(agent), try steward(of: namespace) == nil,
-            standard.author?.hasSameBytes(as: StandardRow.owner) ?? true
-        {
-            return .allow
-        }
+        let isUnkept = try isUnkept(namespace, standard)
+        if isUnkept, !Authorship.isName(agent) { return .allow }
         for action in ActionKind.allCases where try verdict(action, in: namespace, caller: agent, target: nil) != .allow
         {
-            let names = keepers.isEmpty ? "" : " (its keepers: \(keepers.joined(separator: ", ")))"
-            return .deny("governance: caller '\(agent)' may not change the standard of '\(namespace)'\(names)")
+            let hint =
+                isUnkept
+                ? "it has no keeper: clear it without a name, then set it with yours"
+                : "its keepers: \(keepers.joined(separator: ", "))"
+            return .deny("governance: caller '\(agent)' may not change the standard of '\(namespace)' (\(hint))")
         }
         return .allow
     }

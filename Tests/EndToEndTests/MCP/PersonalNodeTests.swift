@@ -7,6 +7,8 @@ import JSON
 import PersonalNode
 import Testing
 
+@testable import Import
+
 /// Somebody with an empty home, whose path is too long for the address of a socket.
 struct Person {
     let home: String
@@ -51,6 +53,37 @@ struct Person {
     @Test func `ten agents that start at once and are killed lose and double nothing`() async throws {
         let seen = try await AgentsCase(executable: RealCluster.executable, agents: 10, memories: 40, seed: 1).run()
         #expect(seen.hasPrefix("400 memories"))
+    }
+
+    @Test func `a node whose data was removed ends, and one that an unusable build would start is started anyway`()
+        async throws
+    {
+        try await Person.run { person in
+            let (agent, directory) = (try person.agent(), person.node().directory.path)
+            try await agent.call("store", note)
+            let first = try await person.processID()
+            try "\(Int.max) /bin/false".write(toFile: directory + "/build", atomically: true, encoding: .utf8)
+            try FileManager.default.moveItem(atPath: directory + "/data", toPath: person.home + "/trash")
+            try await person.until("the node ends") { access("/proc/\(first)/cwd", F_OK) != 0 }
+            #expect(try await agent.call("stats")["total"] == 0)
+        }
+    }
+
+    @Test func `a linked file is imported with its newest rows, and the agent hears of those that clash`() async throws
+    {
+        try await Person.run { person in
+            let (file, link) = (try FormerFile(path: person.home + "/old.db"), person.home + "/link.db")
+            // While this is open, new rows stay in the write-ahead file.
+            let holder = try SQLiteFile(file.path, .write)
+            try holder.execute("SELECT count(*) FROM memories")
+            try file.insert("a", "t", "older", at: "2020-01-01T00:00:00+00:00")
+            try FileManager.default.createSymbolicLink(atPath: link, withDestinationPath: file.path)
+            try await person.agent().call("store", note)
+            let agent = try person.agent([RealCluster.executable, "mcp", "--db", link])
+            await agent.send("tools/call", ["name": "memory_stats"])
+            #expect(try await agent.receive().text.contains("1 rows were refused or clashed"))
+            withExtendedLifetime(holder) {}
+        }
     }
 
     @Test func `the node stays for a quiet agent, ends after the last, and comes back with its memories`() async throws
@@ -118,6 +151,8 @@ struct Person {
             #expect(
                 try String(contentsOfFile: person.log, encoding: .utf8).ranges(of: "imported 1 memories").count == 1)
             #expect(FileManager.default.contents(atPath: file.path) == before)
+            try FileManager.default.moveItem(atPath: file.path, toPath: person.home + "/moved.db")
+            #expect(try await person.agent([words[0], "--db", "~/moved.db", "mcp"]).call("stats")["total"] == 0)
         }
     }
 

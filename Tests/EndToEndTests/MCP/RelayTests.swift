@@ -77,7 +77,7 @@ import Testing
         }
     }
 
-    @Test func `a cancelled call is never answered, and the next does not wait for it`() async throws {
+    @Test func `a cancelled call is never answered, and a ping does not wait for a slow one`() async throws {
         try await Person.run { person in
             let agent = try person.agent([RealCluster.executable, "mcp", "--timeout", "3600"])
             try await agent.call("stats")
@@ -94,6 +94,9 @@ import Testing
                 let next = await agent.send("ping")
                 #expect(try await agent.receive()["id"] == next)
             }
+            await agent.send("tools/call", Self.store("t"))
+            let ping = await agent.send("ping")
+            #expect(try await agent.receive()["id"] == ping)
         }
     }
 

@@ -34,6 +34,21 @@ struct MCPInstallTests {
         }
     }
 
+    @Test func `installing again keeps what people have added to the entry`() throws {
+        let table = "[mcp_servers.mneme]\ncommand = 'old'\noff = ['forget']\n"
+        let files: [(AgentClient, String)] = [
+            (.cursor, #"{"mcpServers":{"mneme":{"command":"old","off":["forget"],"env":{"E":"a,b"}}}}"#),
+            (.codex, table + "env = { E = 'a,b', XDG_DATA_HOME = 'old' } # }\n"), (.codex, table + "env.E = 'a,b'"),
+            (.codex, "[mcp_servers.mneme.tools.forget]\nask = 1\n[mcp_servers.mneme.env]\nE = 'a,b'\n"),
+        ]
+        for (client, text) in files {
+            let installed = try edited(client, text, entry)
+            #expect(
+                ["forget", "a,b", "/data", "/opt"].allSatisfy { installed.contains($0) } && !installed.contains("old"))
+            #expect(try edited(client, installed, entry) == installed)
+        }
+    }
+
     @Test func `an entry that the client wrote goes whole, wherever it stands`() throws {
         #expect(
             try edited(.claude, #"{"mcpServers":{"a":1, "mneme":{"args":["}"]}}}"#, nil) == #"{"mcpServers":{"a":1}}"#)

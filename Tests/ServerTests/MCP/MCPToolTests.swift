@@ -37,6 +37,21 @@ struct MCPToolTests {
                 "between 1 and 10"))
     }
 
+    @Test func `null leaves an end, and a list of tags and a position narrow a call`() async throws {
+        let contract = try Contract()
+        let id = try await contract.create(#"{"title":"t","content":"lamp","namespace":"n"}"#)
+        #expect(try await contract.tool("update", #"{"id":"\#(id)","expires_at":null}"#).contains("expires_at"))
+        #expect(try await contract.tool("recall", #"{"context":"lamp","tags":["x"]}"#).hasPrefix("count:0"))
+        #expect(try await contract.tool("forget", #"{"namespace":"n","as_agent":"m"}"#).contains(#""deleted": 0"#))
+    }
+
+    @Test func `the refusal of half an emoji carries the id of its call`() {
+        let error = #expect(throws: RPCError.self) {
+            try RPCMessage(parsing: Array(#"{"params":"\ud83d","id":7}"#.utf8))
+        }
+        #expect(error?.requestID == 7)
+    }
+
     @Test func `nothing is removed or overwritten on a condition that was not understood`() async throws {
         let contract = try Contract()
         let id = try await contract.create(#"{"title":"t","content":"c","namespace":"n"}"#)
@@ -44,6 +59,7 @@ struct MCPToolTests {
             ("forget", #"{"namespace":"n","patern":"x"}"#), ("forget", #"{"namespace":"n","dry_run":"true"}"#),
             ("forget", #"{"namespace":"n","tier":"Short"}"#), ("forget", #"{"namespace":"","tier":"mid"}"#),
             ("archive_purge", #"{"older_than_days":"30"}"#), ("delete", #"{"id":"\#(id)","dry_run":true}"#),
+            ("delete", #"{"id":"\#(id)","dry_run":"true"}"#), ("delete", #"{"id":"\#(id)","dryRun":true}"#),
             ("update", #"{"id":"\#(id)","content":"x","expected_version":"latest"}"#),
         ]
         for (name, arguments) in calls {

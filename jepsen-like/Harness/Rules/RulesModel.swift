@@ -97,9 +97,12 @@ struct RulesModel {
         case .delete(let id): return reach(id, who).map { mayDelete(who, $0) }
         case .promote(let id): return reach(id, who).map { may(who, \.promote, in: $0.namespace, owner: $0.author) }
         case .store(let note):
-            let writing = may(who, \.write, in: note.namespace)
-            guard let old = namesake(note), old.life != .over, old.author != who.name else { return writing }
-            return sees(who, old) ? max(writing, mayDelete(who, old)) : .deny
+            var verdicts = [may(who, \.write, in: note.namespace)]
+            guard let old = namesake(note), old.life != .over else { return verdicts[0] }
+            if old.author != who.name { verdicts.append(sees(who, old) ? mayDelete(who, old) : .deny) }
+            if note.isLong, !old.isLong { verdicts.append(may(who, \.promote, in: old.namespace, owner: old.author)) }
+            if case .set = note.life, note.isLong || old.life != .never { verdicts.append(mayDelete(who, old)) }
+            return verdicts.max()
         }
     }
 

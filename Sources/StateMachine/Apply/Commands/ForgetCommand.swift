@@ -44,6 +44,7 @@ public struct ForgetCommand: CommandDefinition {
 extension ApplyContext {
     func forget(_ command: ForgetCommand) throws(StoreError) -> Outcome {
         var doomed = try matches(of: command)
+        let pageEnd = doomed.count == laterRowsMax ? doomed.last : nil
         if standardsCount > 0 || terms.position != nil || !terms.tags.isEmpty {
             let tags = Set(terms.tags.map { Array(ComposedText.of($0).utf8) })
             for number in exchange(&doomed, with: []) {
@@ -51,17 +52,23 @@ extension ApplyContext {
                     tags.isSubset(of: memory.tags.map { Array(ComposedText.of($0).utf8) })
                 else { continue }
                 if try isKeptStandard(memory), memory.metadataObject["governance"] != nil { continue }
-                if isGuarded, let refusal = try verdict(onRemoving: memory, by: asker).refusal { return refusal }
+                if isGuarded, let refusal = try verdict(onSweeping: memory, by: asker).refusal { return refusal }
                 doomed.append(number)
             }
         }
-        for number in doomed where !terms.isDryRun {
+        var place = removalPlace
+        for (count, number) in doomed.enumerated() where !terms.isDryRun {
+            if isStepFull { return .unfinished(count: count, place) }
             guard let row = try memory(row: number) else { continue }
+            place.row = number
+            countRemoval(of: row.memory)
             try drop(
                 row, archives: command.archives, reason: "forget", at: command.at,
                 as: command.archives ? .archived : .deleted)
         }
-        return .counted(doomed.count)
+        guard let pageEnd else { return .counted(doomed.count) }
+        place.row = pageEnd
+        return .unfinished(count: doomed.count, place)
     }
 
     private func matches(of command: ForgetCommand) throws(StoreError) -> [Int64] {
@@ -77,14 +84,28 @@ extension ApplyContext {
             require("\(MessageRow.isNoneSQL) AND namespace <>", .text(AgentRow.namespace))
         }
         if let tier = command.tier { require("tier =", .integer(Int64(tier.rawValue))) }
+        if let tag = terms.tags.first(where: { $0.utf8.allSatisfy { ASCII.isVisible($0) && !#""\"#.utf8.contains($0) } }
+        ) {
+            // This only spares reading most rows. Such a tag stands in their JSON as it is.
+            values.append(.text(tag))
+            conditions.append("instr(tags, ?\(values.count))")
+        }
         if let pattern = command.pattern {
             // The index has to hold what this batch wrote before: which rows match must not depend on its bounds.
             try writeText()
             values.append(.text(textQuery(pattern)))
             conditions.append("row IN (SELECT rowid FROM memories_fts WHERE memories_fts MATCH ?\(values.count))")
         }
-        return try rows("SELECT row FROM memories WHERE \(conditions.joined(separator: " AND ")) ORDER BY row", values)
-        {
+        var table = "memories"
+        if let place = terms.step?.place {
+            require("row >", .integer(place.row))
+            require("version <", .integer(Int64(clamping: place.firstIndex)))
+            // All later steps together walk the table once. Through an index each would sort all that is left.
+            table += " NOT INDEXED"
+        }
+        values.append(.count(laterRowsMax ?? -1))
+        let filter = conditions.joined(separator: " AND ")
+        return try rows("SELECT row FROM \(table) WHERE \(filter) ORDER BY row LIMIT ?\(values.count)", values) {
             $0.int64(0)
         }
     }

@@ -81,7 +81,7 @@ extension ApplyContext {
         case .store(let store):
             target = nil
             namespace = store.namespace
-            judged = try verdict(onStoring: store.title, in: namespace, by: command.caller, at: store.at)
+            judged = try verdict(on: store, in: namespace, by: command.caller)
         case .delete(let delete):
             guard let row = try visibleMemory(id: delete.id) else { return .notFound }
             if let expected = delete.expectedVersion, expected != row.memory.version {

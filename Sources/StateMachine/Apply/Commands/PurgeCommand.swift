@@ -31,19 +31,32 @@ public struct PurgeCommand: CommandDefinition {
 extension ApplyContext {
     func purge(_ command: PurgeCommand) throws(StoreError) -> Outcome {
         if let before = command.archivedBefore, !isBelievable(cutOff: before) { return .counted(0) }
-        var values: [Value] = [.integer(Int64(command.countMax ?? -1))]
+        var values: [Value] = [.integer(Int64(command.countMax ?? laterRowsMax ?? -1))]
         var filter = "WHERE 1"
         if let before = command.archivedBefore {
             filter += " AND archived_at < ?2"
             values.append(.text(before))
         }
         if let namespace = terms.namespace {
-            values.append(.text(namespace))
+            values.append(.text(try spelled(namespace)))
             filter += " AND namespace = ?\(values.count)"
         }
+        var place = removalPlace
+        if isLaterStep {
+            // The stream tells what was archived meanwhile. Where it no longer reaches back that far, the time does.
+            values += [
+                .text(place.id), .text(place.archivedAt), .integer(Change.number(index: min(place.firstIndex, index))),
+            ]
+            filter += " AND id > ?\(values.count - 2) AND +archived_at <= ?\(values.count - 1)"
+            filter += " AND id NOT IN (SELECT id FROM changes WHERE number >= ?\(values.count)"
+            filter += " AND kind <> \(ChangeKind.purged.rawValue))"
+        } else if terms.step != nil {
+            place.archivedAt = try database.text("SELECT coalesce(max(archived_at), '') FROM archive")
+        }
+        let found = try rows("SELECT id FROM archive \(filter) ORDER BY id LIMIT ?1", values) { $0.text(0) }
         var ids: [String] = []
-        for id in try rows("SELECT id FROM archive \(filter) ORDER BY id LIMIT ?1", values, { $0.text(0) }) {
-            // Only housekeeping purges in steps, and the age that an operator has set goes before policies.
+        for id in found {
+            // Only housekeeping gives a count, and the age that an operator has set goes before policies.
             if isGuarded, command.countMax == nil, let memory = try archivedRow(id)?.memory {
                 guard try sees(memory) else { continue }
                 if let refusal = try keepersVerdict(.delete, in: memory.namespace, target: memory).refusal {
@@ -52,11 +65,17 @@ extension ApplyContext {
             }
             ids.append(id)
         }
-        for id in ids where !terms.isDryRun {
+        for (count, id) in ids.enumerated() where !terms.isDryRun {
+            if isStepFull { return .unfinished(count: count, place) }
+            place.id = id
+            // The pages of its texts are freed without being written.
+            countRemoval(of: nil)
             try remove(.archive, key: [.text(id)])
             try forgetPast(of: id)
             try record(.purged, id: id)
         }
-        return .counted(ids.count)
+        guard found.count == laterRowsMax, let pageEnd = found.last else { return .counted(ids.count) }
+        place.id = pageEnd
+        return .unfinished(count: ids.count, place)
     }
 }

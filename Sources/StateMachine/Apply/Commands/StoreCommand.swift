@@ -1,3 +1,5 @@
+import JSON
+
 /// This command stores a memory, or merges it into the one with the same title and namespace.
 public struct StoreCommand: CommandDefinition {
     static let number: UInt8 = 1
@@ -79,8 +81,8 @@ extension ApplyContext {
         guard standardsCount > 0 || isGuarded else { return try store(command) }
         let author = MetadataFields(metadata: command.metadata).agentID
         let agent = (meta.hasRules ? caller ?? author : author ?? caller) ?? ""
-        switch try verdict(onStoring: command.title, in: command.namespace, by: agent, at: command.at) {
-        case .allow: return try store(command)
+        switch try verdict(on: command, in: command.namespace, by: agent) {
+        case .allow: return try store(author == nil ? authored(command) : command)
         case .deny(let reason): return .denied(reason: reason)
         case .queue:
             return .denied(
@@ -88,6 +90,15 @@ extension ApplyContext {
                     ? "governance: what needs approval has to be stored by itself"
                     : "governance: approval needs a newer build on the node that was asked")
         }
+    }
+
+    /// A bulk store names no author, and a policy cannot protect a memory that has none.
+    private func authored(_ sent: StoreCommand) throws(StoreError) -> StoreCommand {
+        guard meta.hasRules, let caller, try policy(of: sent.namespace) != nil else { return sent }
+        var (command, metadata) = (sent, MetadataFields.object(sent.metadata) ?? JSONObject())
+        metadata["agent_id"] = .string(caller)
+        command.metadata = metadata.text
+        return command.metadata.utf8.count <= ApplyLimits.metadataBytesMax ? command : sent
     }
 
     /// Upsert on (title, namespace).
