@@ -56,5 +56,9 @@ extension HTTPResponse {
             || Self.earlyRefusals.contains { body.readableBytesView.starts(with: $0.utf8) }
     }
 
+    /// Other servers send that `Vary` too, and 404 is what they say to our paths. A node that has looked into its store
+    /// also tells at which index.
+    var isDoubtful: Bool { status == 404 && header("x-mneme-applied-index") == nil }
+
     var foreignText: String { "HTTP status \(status) from something that is not Mneme (a proxy or another server)" }
 }

@@ -18,6 +18,7 @@ struct AttemptRace: Sendable {
     private(set) var failures: [EndpointFailure]
     private(set) var mayHaveTakenEffect = false
     private var lasting: [Bool]
+    private var doubtful: Winner?
     private var waits = 0
     private let eventLoop: any EventLoop
     private let events = AsyncStream.makeStream(of: Event.self)
@@ -32,6 +33,9 @@ struct AttemptRace: Sendable {
 
     /// Whether no node listens at any of the endpoints.
     var nobodyListens: Bool { asked.isEmpty && !lasting.contains(false) }
+
+    /// An answer that may be another server's counts once no better one can come.
+    var lastResort: Winner? { nobodyListens && !mayHaveTakenEffect ? doubtful : nil }
 
     mutating func begin(_ index: Int, _ attempt: @escaping @Sendable () async -> Attempt) {
         asked.insert(index)
@@ -53,13 +57,20 @@ struct AttemptRace: Sendable {
             case .alarm(let rung):
                 if rung == number { return nil }
             case .ended(let index, .answered(let response)):
-                return (index, response)
+                guard response.isDoubtful else { return (index, response) }
+                doubtful = (index, response)
+                asked.remove(index)
+                failures[index] = EndpointFailure(
+                    endpoint: failures[index].endpoint, reason: "404 \(ErrorText.message(of: response))",
+                    isConnectFailure: false)
+                lasting[index] = true
+                if index == awaited || lastResort != nil { return lastResort }
             case .ended(let index, .failed(let failure, let effect, let isLasting)):
                 asked.remove(index)
                 failures[index] = failure
                 lasting[index] = isLasting
                 mayHaveTakenEffect = mayHaveTakenEffect || effect
-                if index == awaited { return nil }
+                if index == awaited || lastResort != nil { return lastResort }
             }
         }
         throw .cancelled

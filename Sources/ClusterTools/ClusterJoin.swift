@@ -23,6 +23,33 @@ public struct ClusterJoin: Sendable {
         }
     }
 
+    /// What a damaged directory still knows of its cluster. A name is not enough, because many have the default one.
+    public struct Traces: Sendable {
+        /// Zero when the directory does not tell, as a founder's does not.
+        var identity: UInt64
+        var incarnations: Set<UInt64>
+        var addresses: Set<String>
+
+        public init(identity: UInt64, incarnations: Set<UInt64>, addresses: Set<String>) {
+            self.identity = identity
+            self.incarnations = incarnations
+            self.addresses = addresses
+        }
+
+        /// The best evidence that there is decides.
+        func doubt(about cluster: ClusterMembers) -> String? {
+            if identity != 0 {
+                return cluster.identity.flatMap { UInt64($0, radix: 16) } == identity ? nil : "has another identity"
+            }
+            if !incarnations.isEmpty {
+                let theirs = cluster.members.compactMap { $0.incarnation.flatMap { UInt64($0, radix: 16) } }
+                return incarnations.isDisjoint(with: theirs) ? "has no member that this directory has met" : nil
+            }
+            guard !addresses.isEmpty, addresses.isDisjoint(with: cluster.members.map(\.address)) else { return nil }
+            return "has no member at an address that this directory knows"
+        }
+    }
+
     private let client: MemoryClient
 
     /// - Parameter endpoints: where the cluster's nodes listen for clients.
@@ -53,7 +80,8 @@ public struct ClusterJoin: Sendable {
     ///   - formerAddress: where the directory says that `old` was. Every cluster has a node 1, so without this
     ///     check a mistyped endpoint would replace a healthy voter of a neighbour.
     public func askForPlace(
-        of old: UInt64?, at address: String, in cluster: String? = nil, formerAddress: String? = nil
+        of old: UInt64?, at address: String, in cluster: String? = nil, formerAddress: String? = nil,
+        traces: Traces? = nil
     ) async throws(ToolError) -> Ticket {
         let known: ClusterMembers
         do throws(ClientError) { known = try await client.members() } catch {
@@ -61,6 +89,11 @@ public struct ClusterJoin: Sendable {
         }
         if let cluster, !cluster.isEmpty, cluster != known.clusterID {
             throw ToolError("the directory is of cluster '\(cluster)', but these nodes are of '\(known.clusterID)'")
+        }
+        if let doubt = traces?.doubt(about: known) {
+            throw ToolError(
+                "the cluster that answered \(doubt): it may be another cluster. Nothing was changed. "
+                    + "If it is the right one, add --replaces \(old.map { String($0) } ?? "ID")")
         }
         if let waiting = known.members.first(where: { $0.address == address && $0.incarnation == nil }),
             waiting.role != "voter"

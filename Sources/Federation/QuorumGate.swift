@@ -58,6 +58,7 @@ extension Outcome {
         switch self {
         case .stored, .storedBatch, .updated, .deleted, .queued, .decided, .promoted, .linked, .standardSet, .counted:
             true
+        case .unfinished(let count, _): count > 0
         case .archived(let ids, _): !ids.isEmpty
         case .touched, .registerSet, .notFound, .versionConflict, .registerConflict, .titleTaken, .idTaken,
             .idempotencyMismatch, .none, .denied, .refused, .voted, .invalidated, .entity, .imported, .pushed,

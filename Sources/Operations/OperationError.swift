@@ -61,7 +61,7 @@ extension MemoryOperations {
         case .denied(let reason): return .denied("denied by governance: \(reason)")
         case .stored, .storedBatch, .updated, .deleted, .touched, .registerSet, .versionConflict, .registerConflict,
             .idTaken, .none, .queued, .voted, .decided, .promoted, .linked, .counted, .invalidated, .entity,
-            .standardSet, .archived, .imported, .pushed, .merged:
+            .unfinished, .standardSet, .archived, .imported, .pushed, .merged:
             options.logger.error("a write ended with an unexpected outcome", metadata: ["outcome": "\(outcome)"])
             return .failed("internal server error")
         }

@@ -24,12 +24,14 @@ public struct OperationOptions: Sendable {
     /// How long a read may wait to be fresh enough, milliseconds.
     public var readTimeoutMilliseconds: Int
     public var logger: Logger
+    /// About so much is written by one command of a large removal.
+    public var removalStepBytes: Int
 
     public init(
         clockNanoseconds: @escaping @Sendable () -> Int64 = OperationOptions.wallClockNanoseconds,
         random: @escaping @Sendable () -> UInt64 = OperationOptions.systemRandom,
         timeToLive: TimeToLive = TimeToLive(), archivesOnCollect: Bool = true, writeTimeoutMilliseconds: Int = 10_000,
-        readTimeoutMilliseconds: Int = 5_000,
+        readTimeoutMilliseconds: Int = 5_000, removalStepBytes: Int = 64 << 20,
         logger: Logger = Logger(label: "mneme.api")
     ) {
         self.clockNanoseconds = clockNanoseconds
@@ -39,6 +41,7 @@ public struct OperationOptions: Sendable {
         self.writeTimeoutMilliseconds = writeTimeoutMilliseconds
         self.readTimeoutMilliseconds = readTimeoutMilliseconds
         self.logger = logger
+        self.removalStepBytes = removalStepBytes
     }
 
     @Sendable public static func wallClockNanoseconds() -> Int64 {

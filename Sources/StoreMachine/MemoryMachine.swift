@@ -26,6 +26,14 @@ public final class MemoryMachine: ReplicatedStateMachine {
     }
 
     public func apply(_ commands: [CommittedCommand]) throws(StateMachineError) -> [[UInt8]] {
+        try apply(commands, mayEndEarly: false)
+    }
+
+    public func applyFirst(of commands: [CommittedCommand]) throws(StateMachineError) -> [[UInt8]] {
+        try apply(commands, mayEndEarly: true)
+    }
+
+    private func apply(_ commands: [CommittedCommand], mayEndEarly: Bool) throws(StateMachineError) -> [[UInt8]] {
         var batch: [LogCommand] = []
         batch.reserveCapacity(commands.count)
         for command in commands {
@@ -34,7 +42,7 @@ public final class MemoryMachine: ReplicatedStateMachine {
                     index: command.position.index.rawValue, term: command.position.term.rawValue,
                     kind: try Self.kind(command), command: command.command))
         }
-        do throws(StoreError) { return try store.apply(batch) } catch {
+        do throws(StoreError) { return try store.apply(batch, mayEndEarly: mayEndEarly) } catch {
             throw StateMachineError("\(error)", isWantOfRoom: error.isWantOfRoom && store.isUsable)
         }
     }

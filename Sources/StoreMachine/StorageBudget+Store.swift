@@ -3,6 +3,9 @@ import StateMachine
 
 /// The store's part of a node's budget.
 extension StorageBudget {
+    /// One command of a large removal writes about so much, which is at most half the usual low mark.
+    public var removalStepBytes: Int { min(unitBytes, 64 << 20) }
+
     public func fit(_ options: StoreOptions) -> StoreOptions {
         var options = options
         options.walCheckpointBytes = min(options.walCheckpointBytes, Int64(unitBytes / 2))

@@ -42,10 +42,14 @@ struct RecoverCommand: AsyncParsableCommand {
             throw ValidationError(
                 "the directory does not say where this node is reached: give --advertise HOST:PORT")
         }
+        let traces = ClusterJoin.Traces(
+            identity: found?.identity ?? 0, incarnations: NodeRebuild.knownIncarnations(in: directory),
+            addresses: Set((found?.members ?? []).compactMap { $0.address?.description }))
         do {
             let ticket = try await ClusterJoin(endpoints: endpoints).askForPlace(
                 of: replaces ?? found?.nodeID, at: address, in: found?.clusterName,
-                formerAddress: replaces == nil ? found?.address?.description : nil)
+                formerAddress: replaces == nil ? found?.address?.description : nil,
+                traces: replaces == nil ? traces : nil)
             let flags = ServeFlags(dataDirectory: directory, host: "127.0.0.1", port: 0)
             let founding = try flags.joined(
                 nodeID: ticket.nodeID, clusterName: ticket.clusterID, identity: ticket.identity, address: address,

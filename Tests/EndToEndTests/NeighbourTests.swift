@@ -100,4 +100,34 @@ import Testing
             #expect(try await yard.mneme("list --endpoints '\(url)'").ended() == .code(0))
         }
     }
+
+    @Test func `a founder is not recovered into a neighbour that has no node of its id`() async throws {
+        try await Yard.run { yard in
+            let peers = "--peer 1=\(yard.raft(0)) --peer 2=\(yard.raft(1))"
+            let ours = try (0...1).map { try yard.serve($0, "--node-id \($0 + 1) \(peers)") }
+            try yard.serve(2, "--peer 1=\(yard.raft(2))")
+            for node in 1...2 { try await yard.store(through: node) }
+            ours[1].child.send(SIGTERM)
+            #expect(await ours[1].ended() == .code(0))
+            let recovery = try yard.mneme("recover --data-dir n1 --from-peers \(yard.http(2))")
+            #expect(await recovery.ended() == .code(1))
+            #expect(recovery.text.contains("no member that this directory has met"), "\(recovery.text)")
+            #expect(try await yard.client(2).members().members.count == 1)
+        }
+    }
+
+    @Test func `a founder that a neighbour names by mistake waits for its own`() async throws {
+        try await Yard.run { yard in
+            let second = "--peer 2=\(yard.raft(1))"
+            let named = try yard.serve(1, "--node-id 2 --peer 1=\(yard.raft(0)) \(second)")
+            try yard.serve(2, "--peer 1=\(yard.raft(2)) \(second)")
+            try await yard.until("the neighbour has called") { named.text.contains("peer connected") }
+            // A read waits longer than an election takes.
+            let read = ClientRequest(method: "GET", target: "/api/v1/memories")
+            try await yard.until("it is ready") { named.text.contains("ready") }
+            #expect(try await yard.client(1).sendOnce(read, to: 0).response.status == 503)
+            try yard.serve(0, "--peer 1=\(yard.raft(0)) \(second)")
+            try await yard.store(through: 0)
+        }
+    }
 }

@@ -106,4 +106,36 @@ import Testing
             "\(error?.message ?? "")")
         #expect(try PosixStoreFiles().names(in: test.directory.path) == ["CURRENT", "generation-1"])
     }
+
+    @Test func `the room that a checkpoint will take is known while a reader holds it back`() throws {
+        let copy = try test.store.prepareSnapshot()
+        for number in 0..<100 { try write(number) }
+        #expect(test.store.directory.growth.pendingBytes > 450_000)
+        _ = try copy().get()
+        _ = try test.store.checkpoint()
+        #expect(test.store.directory.growth.pendingBytes == 0)
+    }
+
+    @Test func `small commands that write much do not share one transaction`() throws {
+        let level = LogCommand(index: 1, term: 1, kind: .configuration(featureLevel: FeatureLevel.max), command: [1])
+        var commands: [Command] = (0..<20).map {
+            .store(storing("m\($0)", content: String(repeating: ".", count: 50_000)))
+        }
+        commands += (0..<20).map { .delete(DeleteCommand(id: "m\($0)", expectedVersion: nil)) }
+        let log = commands.enumerated().map {
+            LogCommand(index: UInt64($0.offset + 2), term: 1, command: CommandCodec.encode(envelope($0.element)))
+        }
+        _ = try test.store.apply([level] + log[..<20])
+        #expect(try test.store.apply(Array(log[20...]), mayEndEarly: true).count == 6)
+        #expect(test.store.applied().index == 27)
+    }
+
+    @Test func `a store that somebody else is writing to does not open`() throws {
+        let other = try Database(path: path, mode: .readWrite, cacheBytes: 0)
+        try other.execute("BEGIN IMMEDIATE")
+        let error = #expect(throws: StoreError.self) { try test.reopen() }
+        #expect(error?.message.contains("another program") == true)
+        try other.execute("ROLLBACK")
+        try test.reopen()
+    }
 }

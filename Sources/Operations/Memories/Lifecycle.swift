@@ -29,7 +29,7 @@ extension MemoryOperations {
             namespace: namespace, tier: tier, pattern: pattern, archives: options.archivesOnCollect, at: now.text)
         var terms = CommandTerms()
         (terms.tags, terms.isDryRun) = (tags, isDryRun)
-        return try await count(.forget(command), caller, at: now, terms: terms)
+        return try await remove(.forget(command), caller, at: now, terms: terms)
     }
 
     /// Replaces memories by their summary, and returns its id.
@@ -59,7 +59,7 @@ extension MemoryOperations {
         let command = CollectCommand(at: now.text, archives: options.archivesOnCollect, countMax: Self.collectBatch)
         var total = 0
         while true {
-            let step = try await count(.collect(command), caller.withoutIdempotency, at: now)
+            let step = try await remove(.collect(command), caller.withoutIdempotency, at: now)
             total += step.value
             if step.value < Self.collectBatch { return step.with(total) }
         }
@@ -95,9 +95,7 @@ extension MemoryOperations {
         var terms = CommandTerms()
         terms.isDryRun = isDryRun
         let command = ArchiveCommand(ids: ids, reason: reason, at: now.text)
-        let committed = try await submit(.archive(command), caller, at: now, mayMissQuorum: isDryRun, terms: terms)
-        guard case .archived(let archived, let missing) = committed.outcome else { throw refusal(committed) }
-        return committed.with((archived, missing))
+        return try await archiveInSteps(command, caller, at: now, terms: terms)
     }
 
     /// - Parameter days: nil empties the archive.
@@ -113,7 +111,7 @@ extension MemoryOperations {
             let (age, overflow) = Int64(days).multipliedReportingOverflow(by: Self.nanosecondsPerDay)
             return Timestamp.text(nanoseconds: overflow ? .min : Timestamp.difference(now.nanoseconds, age))
         }
-        return try await count(.purge(PurgeCommand(archivedBefore: before)), caller, at: now, terms: terms)
+        return try await remove(.purge(PurgeCommand(archivedBefore: before)), caller, at: now, terms: terms)
     }
 
     public func restore(id: String, _ caller: Caller) async throws(OperationError) -> Stamped<String> {

@@ -16,6 +16,7 @@ public struct CoreStatus: Hashable, Sendable {
         public var isCaughtUp: Bool
         /// The highest feature level it announced to this leader; zero when it did not yet.
         public var featureLevelMax: UInt16
+        public var storageIsLow: Bool
     }
 
     public var nodeID: NodeID
@@ -81,7 +82,8 @@ extension RaftCore {
                     peer: $0.peer, match: $0.match, next: $0.next, state: $0.state,
                     inflightMessages: $0.inflight.count, inflightBytes: $0.inflight.bytes,
                     silentTicks: $0.silentTicks, isLearner: $0.isLearner,
-                    isCaughtUp: !$0.isLearner || $0.catchUp.isCaughtUp, featureLevelMax: $0.featureLevelMax)
+                    isCaughtUp: !$0.isLearner || $0.catchUp.isCaughtUp, featureLevelMax: $0.featureLevelMax,
+                    storageIsLow: $0.storageIsLow)
             },
             departing: peers.filter { $0.departure != nil }.map(\.peer),
             ticksSinceLeaderHeard: role == .leader ? 0 : electionElapsedTicks,

@@ -117,6 +117,7 @@ final class PosixFile: DiskFile {
 func posixError(
     _ operation: DiskError.Operation, path: String, offset: UInt64? = nil, number: Int32 = errno
 ) -> DiskError {
-    let message = strerror(number).map { String(cString: $0) } ?? "error \(number)"
+    var message = strerror(number).map { String(cString: $0) } ?? "error \(number)"
+    if number == EFBIG { message += " (for ulimit -f, or for the file system)" }
     return DiskError(operation, path: path, offsetBytes: offset, errorNumber: number, message: message)
 }

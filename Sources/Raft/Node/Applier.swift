@@ -144,11 +144,11 @@ final class Applier: @unchecked Sendable {
             var end = start
             var bytes = 0
             while end < pending.endIndex, end - start < batchCountMax, bytes < options.applyBatchBytesMax {
-                bytes += pending[end].costBytes
+                bytes += Self.rawBytes(of: pending[end])
                 end += 1
             }
             do throws(StateMachineError) {
-                try applyBatch(pending[start..<end], bytes: bytes)
+                start += try applyBatch(pending[start..<end])
             } catch {
                 guard error.isWantOfRoom else { throw error }
                 pending.removeFirst(start)
@@ -157,7 +157,6 @@ final class Applier: @unchecked Sendable {
             if batchCountMax < options.applyBatchCountMax {
                 batchCountMax = min(2 * batchCountMax, options.applyBatchCountMax)
             }
-            start = end
         }
         pending.removeAll(keepingCapacity: true)
         guard roomPauseNanoseconds > 0 else { return }
@@ -181,7 +180,17 @@ final class Applier: @unchecked Sendable {
         }
     }
 
-    private func applyBatch(_ entries: ArraySlice<Entry>, bytes: Int) throws(StateMachineError) {
+    /// The state machine writes a command at its full size, however well the log has compressed it.
+    private static func rawBytes(of entry: Entry) -> Int {
+        guard entry.kind == .command else { return entry.costBytes }
+        // A damaged envelope is reported when it is opened.
+        do { return max(entry.costBytes, try EntryCompression.header(entry.payload).rawBytes) } catch {
+            return entry.costBytes
+        }
+    }
+
+    /// - Returns: how many of the entries the state machine took.
+    private func applyBatch(_ entries: ArraySlice<Entry>) throws(StateMachineError) -> Int {
         var commands: [CommittedCommand] = []
         commands.reserveCapacity(entries.count)
         var expected = applied.index
@@ -190,16 +199,18 @@ final class Applier: @unchecked Sendable {
             precondition(entry.index == expected, "invariant 5: applied steps by exactly one entry")
             commands.append(try CommittedCommand(entry, commandBytesMax: options.commandBytesMax))
         }
-        let outcomes = try machine.apply(commands)
-        guard outcomes.count == commands.count, let last = commands.last else {
+        let outcomes = try machine.applyFirst(of: commands)
+        let taken = entries.prefix(outcomes.count)
+        guard outcomes.count == taken.count, let last = taken.last else {
             throw StateMachineError("\(outcomes.count) outcomes for \(commands.count) commands")
         }
         applied = last.position
-        waiters.applied(entries: entries, outcomes: outcomes)
-        gauges.recordApplyBatch(entries: entries.count)
+        waiters.applied(entries: taken, outcomes: outcomes)
+        gauges.recordApplyBatch(entries: taken.count)
         port.applied(applied.index)
-        bytesSinceCheckpoint += bytes
+        for entry in taken { bytesSinceCheckpoint += entry.costBytes }
         if bytesSinceCheckpoint >= options.checkpointBytes { try checkpoint() }
+        return taken.count
     }
 
     private func checkpoint() throws(StateMachineError) {

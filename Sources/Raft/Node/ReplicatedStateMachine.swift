@@ -144,6 +144,8 @@ public protocol ReplicatedStateMachine: AnyObject, Sendable {
     /// Applies all of `commands` in one transaction; returns one outcome each. Contiguous with the applied position.
     /// After an error nothing of the batch may be visible. Any error but want of room is fatal for the node.
     func apply(_ commands: [CommittedCommand]) throws(StateMachineError) -> [[UInt8]]
+    /// As `apply`, but the transaction may end early, after at least one command: a small command can write a lot.
+    func applyFirst(of commands: [CommittedCommand]) throws(StateMachineError) -> [[UInt8]]
     /// Makes everything applied so far durable; returns the position it covers. The log may be cut up to it.
     func checkpoint() throws(StateMachineError) -> LogPosition
     /// Pins the state as it is now and returns the work that copies it. The work runs on another lane and must not hold
@@ -174,6 +176,9 @@ public protocol ReplicatedStateMachine: AnyObject, Sendable {
 }
 
 extension ReplicatedStateMachine {
+    public func applyFirst(of commands: [CommittedCommand]) throws(StateMachineError) -> [[UInt8]] {
+        try apply(commands)
+    }
     public func room() -> StateRoom { StateRoom() }
     public func discardAllIncoming() {}
 

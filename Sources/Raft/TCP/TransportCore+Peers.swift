@@ -44,7 +44,7 @@ extension TransportCore {
             do throws(PeerAddressError) {
                 let address = try PeerAddress(parsing: hello.address)
                 if let known = peers[node] {
-                    told[node] = address.mayReplace(known) ? address : nil
+                    told[node] = address.mayReplace(known) && admission.believesAddress(in: hello) ? address : nil
                     links[node]?.heard(of: told[node])
                 } else if learned[node] != nil || learned.count < options.learnedPeersMax {
                     learned[node] = address

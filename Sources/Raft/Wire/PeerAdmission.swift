@@ -57,6 +57,13 @@ public struct PeerAdmission: Hashable, Sendable {
         return kinship(of: refusal.from, incarnation: proof.incarnation, claim: proof.claim) == .proven
     }
 
+    /// A founder that has proved nothing may be a neighbour's, sent here by a mistyped address. It is answered only
+    /// where this node was told to find it, so founding takes nodes that name each other.
+    public func believesAddress(in hello: Hello) -> Bool {
+        !configuration.isVoter(hello.from)
+            || kinship(of: hello.from, incarnation: hello.incarnation, claim: hello.claim) == .proven
+    }
+
     /// Why a node that dialled this one is refused; nil when it is not.
     public func refusal(of hello: Hello) -> HandshakeRefusal.Reason? {
         if hello.clusterID != clusterID { return .otherCluster }

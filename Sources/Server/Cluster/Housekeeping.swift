@@ -14,6 +14,7 @@ struct Housekeeping: Sendable {
         var archivesOnCollect = true
         /// Archived memories older than this many days are purged; nil keeps them.
         var archiveDaysMax: Int64?
+        var step: RemovalStep
     }
     private static let batch = 500
     /// Clocks are compared more often than this.
@@ -57,8 +58,14 @@ struct Housekeeping: Sendable {
         var total = 0
         while try await service.read({ reader throws(StoreError) in try reader.hasExpired(at: at) }) {
             let command = CollectCommand(at: at, archives: options.archivesOnCollect, countMax: Self.batch)
-            let committed = try await service.submit(
-                CommandEnvelope(timeNanoseconds: now, command: .collect(command)), timeoutMilliseconds: 10_000)
+            var envelope = CommandEnvelope(timeNanoseconds: now, command: .collect(command))
+            if service.featureLevel() >= FeatureLevel.rules { envelope.terms = CommandTerms() }
+            envelope.terms?.step = options.step
+            let committed = try await service.submit(envelope, timeoutMilliseconds: 10_000)
+            if case .unfinished(let count, _) = committed.outcome {
+                total += count
+                continue
+            }
             guard case .counted(let count) = committed.outcome, count > 0 else { break }
             total += count
         }
@@ -73,13 +80,14 @@ struct Housekeeping: Sendable {
         guard !overflow else { return }
         let before = Timestamp.text(nanoseconds: now.subtractingSaturated(age))
         var total = 0
+        let batch = min(Self.batch, options.step.rowsMax)
         while true {
-            let command = PurgeCommand(archivedBefore: before, countMax: Self.batch)
+            let command = PurgeCommand(archivedBefore: before, countMax: batch)
             let committed = try await service.submit(
                 CommandEnvelope(timeNanoseconds: now, command: .purge(command)), timeoutMilliseconds: 10_000)
             guard case .counted(let count) = committed.outcome else { break }
             total += count
-            if count < Self.batch { break }
+            if count < batch { break }
         }
         if total > 0 { logger.info("purged \(total) archived memories") }
     }

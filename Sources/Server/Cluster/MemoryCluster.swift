@@ -85,6 +85,24 @@ final class MemoryCluster: MemoryService {
         return "too many disks are nearly full, the leader's or others: no new writes until there is room" + here
     }
 
+    /// A read also waits for entries, and a node without room takes or applies none.
+    private func unconfirmed(within milliseconds: Int) -> String {
+        let status = node.status
+        let late = "the read was not served within \(milliseconds) ms"
+        let isBehind = (status.role == .follower && status.leader != nil) || status.applied < status.commit
+        if isBehind, let room = node.gauges.current.storage, room.isLow {
+            return "\(late): this node cannot catch up while its disk is nearly full (\(room.words)); ask another"
+        }
+        if status.commit < status.lastTermStart,
+            let full = status.peers.first(where: { $0.storageIsLow && !$0.isLearner && $0.match < status.lastTermStart }
+            )
+        {
+            return "\(late): no majority has caught up with this leader, and the disk of node \(full.peer.rawValue) "
+                + "is nearly full"
+        }
+        return "no majority confirmed the read within \(milliseconds) ms"
+    }
+
     func featureLevel() -> UInt16 { store.featureLevel() }
     func recentDigests() -> [RecentDigests.Entry] { store.recentDigests() }
 
@@ -162,7 +180,7 @@ final class MemoryCluster: MemoryService {
                 stateAge.confirmed(asOfNanoseconds: now)
                 return ReadStamp(appliedIndex: applied.rawValue, ageMilliseconds: 0)
             case .timedOut:
-                throw .unavailable(reason: "no majority confirmed the read within \(timeoutMilliseconds) ms")
+                throw .unavailable(reason: unconfirmed(within: timeoutMilliseconds))
             case .refused(.overloaded):
                 throw .overloaded(reason: "too many reads are waiting")
             case .refused(.stopping):

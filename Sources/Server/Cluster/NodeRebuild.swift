@@ -12,6 +12,21 @@ public enum NodeRebuild {
         public var nodeID: UInt64
     }
 
+    /// The incarnations of a directory and of those it has met. They are random, so no other cluster has one of them.
+    /// - Returns: nothing for a directory that has met nobody, such as one that was wiped, or that no longer tells.
+    public static func knownIncarnations(in dataDirectory: String) -> Set<UInt64> {
+        var known: Set<UInt64> = []
+        do {
+            let disk = try PosixDisk(path: "\(dataDirectory)/log", access: .inspect)
+            known = Set(try PeerMarks.read(disk: disk).items.map(\.incarnation))
+            if !known.isEmpty, let own = try LogIdentity.read(disk: disk) { known.insert(own.incarnation) }
+            return known
+        } catch {
+            // Damage is why the directory is rebuilt.
+            return known
+        }
+    }
+
     /// Cut short anywhere and called again with the same founding, it ends the same.
     /// - Parameter configuration: of a node that joins, with the id that the cluster gave it.
     /// - Throws: naming file and reason; before anything was changed when the directory is another cluster's.

@@ -108,7 +108,8 @@ struct NodeStorage: Sendable {
     }
 
     /// Logs the budget, and returns gauges that log what becomes of it.
-    func makeGauges(logger: Logger) -> NodeGauges {
+    /// - Parameter isAlone: a cluster of one makes no snapshots.
+    func makeGauges(isAlone: Bool, logger: Logger) -> NodeGauges {
         let problems = StorageProblems { text, isWarning in logger.log(level: isWarning ? .warning : .info, "\(text)") }
         let gauges = NodeGauges(problems: problems)
         let report = measure(gauges)
@@ -117,7 +118,7 @@ struct NodeStorage: Sendable {
             return "\(part.rawValue) \(bytes >> 20) of \(budget >> 20) MiB (\(report.percent(budget))%)"
         }
         logger.info("storage budget for \(report.roomBytes >> 20) MiB of room: \(parts.joined(separator: ", "))")
-        if report.budgetBytes[.snapshots, default: 0] < report.bytes[.database, default: 0] {
+        if !isAlone, report.budgetBytes[.snapshots, default: 0] < report.bytes[.database, default: 0] {
             logger.warning("\(root) has no room for a second copy of its database, so snapshots will have to wait")
         }
         return gauges

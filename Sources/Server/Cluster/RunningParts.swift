@@ -82,6 +82,8 @@ struct RunningParts {
         var coreOptions = directory.storage.budget.fit(configuration.coreOptions)
         coreOptions.incarnation = directory.identity.incarnation
         let seeds = configuration.founding.seeds
+        let applied = try NodeRecovery.configuration(of: machine.appliedPosition())?.configuration
+        let members = (applied ?? configuration.founding.configuration).members
         let named = namedPeers
         return RaftNode(
             started: started, nodeID: NodeID(configuration.nodeID),
@@ -90,7 +92,7 @@ struct RunningParts {
             lanes: threads.lanes, clock: clock,
             transport: transport, machine: machine, seed: UInt64.random(in: .min ... .max),
             run: try RunCounter.next(disk: directory.logDisk, incarnation: directory.identity.incarnation),
-            gauges: directory.storage.makeGauges(logger: logger),
+            gauges: directory.storage.makeGauges(isAlone: members.count == 1, logger: logger),
             observers: RaftNode.Observers(
                 configurationChanged: { [transport] in
                     transport.updatePeers(following: Self.redirected($0, named), seeds: seeds)
@@ -154,7 +156,8 @@ struct RunningParts {
             service: service,
             options: Housekeeping.Options(
                 intervalSeconds: configuration.collectSeconds, archivesOnCollect: configuration.archivesOnCollect,
-                archiveDaysMax: configuration.archiveDaysMax),
+                archiveDaysMax: configuration.archiveDaysMax,
+                step: RemovalStep(bytesMax: directory.storage.budget.removalStepBytes)),
             isLeader: { node.status.role == .leader }, clock: clusterClock, logger: logger)
     }
 
@@ -209,7 +212,8 @@ struct RunningParts {
             service: answering, cluster: membership, embedding: embedding,
             options: OperationOptions(
                 clockNanoseconds: { [clusterClock] in clusterClock.wallNanoseconds() },
-                archivesOnCollect: configuration.archivesOnCollect),
+                archivesOnCollect: configuration.archivesOnCollect,
+                removalStepBytes: directory.storage.budget.removalStepBytes),
             peers: federation.map { PeerFacts(quorumWrites: $0.options.quorumWrites, health: $0.health) })
         return MemoryAPI(operations)
     }

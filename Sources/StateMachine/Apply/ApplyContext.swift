@@ -25,6 +25,9 @@ final class ApplyContext {
     var caller: String?
     /// What its request says beyond the command.
     var terms = CommandTerms()
+    /// What `countRemoval` has counted for this command, and for all commands.
+    var stepBytes = 0
+    var removedBytes = 0
     /// Whether what is being stored is told to subscribers.
     var isAnnounced = false
     /// The other store that told of what is being applied.
@@ -99,6 +102,7 @@ final class ApplyContext {
         }
         index = entry.index
         changeCounters?.place = 0
+        stepBytes = 0
         let outcome: [UInt8]
         var configuration = meta.applied.configuration
         if case .configuration(let level) = entry.kind {

@@ -10,6 +10,8 @@ public struct CommandTerms: CommandBody {
     public var replacesRank = false
     /// A forget, archive or purge answers as it would, and changes nothing.
     public var isDryRun = false
+    /// Bounds a removal. A dry run has none.
+    public var step: RemovalStep?
     /// A forget takes only memories with all of these tags.
     public var tags: [String] = []
     /// A purge takes only this namespace.
@@ -20,7 +22,9 @@ public struct CommandTerms: CommandBody {
     public init() {}
 
     /// Without these terms the command would take more than was asked for, so it has to wait for the level.
-    public var areBinding: Bool { position != nil || isDryRun || !tags.isEmpty || namespace != nil }
+    public var areBinding: Bool {
+        position != nil || isDryRun || step?.place != nil || !tags.isEmpty || namespace != nil
+    }
 
     func setsLife(of id: String) -> Bool { setLives.contains { $0.hasSameBytes(as: id) } }
 
@@ -29,7 +33,9 @@ public struct CommandTerms: CommandBody {
         writer.texts(setLives)
         writer.optionalText(tierEnd)
         writer.byte(replacesRank ? 1 : 0)
-        writer.byte(isDryRun ? 1 : 0)
+        // One byte says how it is carried out: at once, not at all, or in steps.
+        writer.byte(isDryRun ? 1 : step == nil ? 0 : 2)
+        if !isDryRun { step?.write(to: &writer) }
         writer.texts(tags)
         writer.optionalText(namespace)
         writer.optionalText(relation)
@@ -39,7 +45,12 @@ public struct CommandTerms: CommandBody {
         setLives = try reader.ids("set lives")
         tierEnd = try reader.optionalText("end of the tier")
         replacesRank = try reader.bool("replaces rank")
-        isDryRun = try reader.bool("dry run")
+        switch try reader.byte("manner") {
+        case 0: break
+        case 1: isDryRun = true
+        case 2: step = try RemovalStep(from: &reader)
+        case let other: throw reader.failure("manner: \(other) is unknown")
+        }
         tags = try reader.tags()
         namespace = try reader.optionalText("namespace")
         relation = try reader.optionalText("relation")

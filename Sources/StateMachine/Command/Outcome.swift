@@ -56,6 +56,11 @@ public enum Outcome: Hashable, Sendable {
 
     case pushed(PushReport)
     case merged(MergeReport)
+
+    // From feature level 4 on.
+
+    /// A step has removed so many rows, and more may be left.
+    case unfinished(count: Int, RemovalPlace)
 }
 
 /// What became of the items of a push, counted as v0.6.3 counts.

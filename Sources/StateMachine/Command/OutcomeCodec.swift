@@ -28,6 +28,7 @@ public enum OutcomeCodec {
         case promoted = 21
         case linked = 22
         case counted = 23
+        case unfinished = 50
         case invalidated = 24
         case entity = 25
         case standardSet = 26
@@ -99,7 +100,8 @@ public enum OutcomeCodec {
             writer.text(id)
         case .idempotencyMismatch:
             writer.byte(Kind.idempotencyMismatch.rawValue)
-        case .denied, .queued, .refused, .voted, .decided, .promoted, .linked, .counted, .invalidated, .entity,
+        case .denied, .queued, .refused, .voted, .decided, .promoted, .linked, .counted, .unfinished, .invalidated,
+            .entity,
             .standardSet, .archived, .imported, .pushed, .merged:
             writeLaterKind(outcome, to: &writer)
         }
@@ -133,6 +135,10 @@ public enum OutcomeCodec {
         case .linked(let created):
             begin(.linked)
             writer.byte(created ? 1 : 0)
+        case .unfinished(let count, let place):
+            begin(.unfinished)
+            writer.signed(Int64(count))
+            place.write(to: &writer)
         case .counted(let count):
             begin(.counted)
             writer.signed(Int64(count))
@@ -203,7 +209,8 @@ public enum OutcomeCodec {
             let namespace = try text("namespace", from: &reader)
             return .titleTaken(title: title, namespace: namespace, ownerID: try text("owner id", from: &reader))
         case .idTaken: return .idTaken(id: try text("id", from: &reader))
-        case .denied, .queued, .refused, .voted, .decided, .promoted, .linked, .counted, .invalidated, .entity,
+        case .denied, .queued, .refused, .voted, .decided, .promoted, .linked, .counted, .unfinished, .invalidated,
+            .entity,
             .standardSet, .archived, .imported, .pushed, .merged:
             return try readLaterKind(kind, from: &reader)
         }
@@ -245,6 +252,7 @@ public enum OutcomeCodec {
             return .decided(memoryID: id, by: try reader.text("decider"))
         case .promoted: return .promoted(id: try reader.text("id"))
         case .linked: return .linked(created: try reader.bool("created"))
+        case .unfinished: return .unfinished(count: try reader.integer("count"), try RemovalPlace(from: &reader))
         case .counted: return .counted(try reader.integer("count"))
         case .invalidated: return .invalidated(previous: try reader.optionalText("previous"))
         case .entity:

@@ -43,7 +43,10 @@ final class VectorKeeper: @unchecked Sendable {
     private var saveNotBefore = ContinuousClock.now
     private var compactNotBefore = ContinuousClock.now
 
-    init(options: Options = Options()) {
+    private let growth: DatabaseGrowth?
+
+    init(options: Options = Options(), growth: DatabaseGrowth? = nil) {
+        self.growth = growth
         self.options = options
         current = Mutex(nil)
     }
@@ -180,7 +183,7 @@ final class VectorKeeper: @unchecked Sendable {
         guard let index = recall.vectorIndex, statvfs(StoreDirectory.parent(of: path), &status) == 0 else {
             return true
         }
-        let freeBytes = Double(status.f_bavail) * Double(status.f_frsize)
+        let freeBytes = Double(status.f_bavail) * Double(status.f_frsize) - Double(growth?.pendingBytes ?? 0)
         let wantedBytes = Double(index.memory.total) + Double(options.freeBytesMin)
         guard freeBytes < wantedBytes else { return true }
         note(

@@ -104,6 +104,7 @@ final class Database {
             let path = sqlite3_db_filename(file ?? handle, "main").map({ String(cString: $0) })
         {
             message += " in \(path), where \(PosixStoreFiles.freeBytesText(path)) are free"
+            if code & 0xff == SQLITE_IOERR { message += PosixStoreFiles.sizeLimitText }
         }
         return StoreError(doing: doing, message: message, sqliteCode: code)
     }

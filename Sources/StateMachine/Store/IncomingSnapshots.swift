@@ -155,7 +155,8 @@ extension MemoryStore {
         if let total = state?.content.sizeBytes {
             // Asked at every piece, because other programs may take the room meanwhile.
             try files.requireRoom(
-                total - min(total, offset), marginBytes: options.snapshotMarginBytes, in: directory.path,
+                total - min(total, offset), marginBytes: options.snapshotMarginBytes + directory.growth.pendingBytes,
+                in: directory.path,
                 doing: "take in a snapshot of \(total) bytes")
         }
         try files.writePiece(path, atBytes: offset, bytes)

@@ -68,6 +68,7 @@ public final class MemoryStore: @unchecked Sendable {
         try directory.removeLeftovers(keeping: number)
         let generation = Generation(number: number, directory: directory)
         let writer = try Writer(generation: generation, options: options)
+        try writer.waitForOtherWriters()
         try directory.removeStaleIncoming(appliedIndex: writer.context.meta.applied.index)
         let installed = try InstalledPosition.read(
             generationPath: directory.generationPath(number), files: files)
@@ -78,7 +79,7 @@ public final class MemoryStore: @unchecked Sendable {
             appliedIndex: writer.context.meta.applied.index,
             path: try vectors.flatMap { (path) throws(StoreError) in try files.exists(path) ? path : nil })
         let hasKeeper = options.vectorModel != nil && !files.isSingleThreaded
-        let keeper = hasKeeper ? VectorKeeper(options: options.vectorKeeper) : nil
+        let keeper = hasKeeper ? VectorKeeper(options: options.vectorKeeper, growth: directory.growth) : nil
         try keeper?.start()
         return try MemoryStore(
             directory: directory, options: options, writer: writer, installed: installed, contents: contents,
@@ -149,17 +150,18 @@ public final class MemoryStore: @unchecked Sendable {
     }
 
     /// Applies entries that follow the applied index without a gap, in one transaction.
-    /// - Returns: the encoded outcome of each, in order.
+    /// - Parameter mayEndEarly: the rest is left out once about the allowance of the write-ahead file is written.
+    /// - Returns: the encoded outcome of each that was applied, in order.
     /// - Throws: with nothing of the batch applied. After want of room the call may be repeated. After anything else
     ///   the node must stop: the store refuses to go on until reopened.
-    public func apply(_ batch: [LogCommand]) throws(StoreError) -> [[UInt8]] {
+    public func apply(_ batch: [LogCommand], mayEndEarly: Bool = false) throws(StoreError) -> [[UInt8]] {
         if batch.isEmpty { return [] }
         let writer = try openWriter("apply")
         let outcomes: [[UInt8]]
         do {
-            outcomes = try writer.apply(batch)
+            outcomes = try writer.apply(batch, mayEndEarly: mayEndEarly)
             if pool.pins.isDrained { try writer.checkpoint() }
-            if writer.checkpointedWALBytes != nil { try afterCheckpoint(writer) }
+            if writer.checkpointedWALBytes != nil || writer.problem != nil { try afterCheckpoint(writer) }
         } catch {
             self.writer = nil
             if error.isWantOfRoom { try resume(after: writer) }
@@ -175,6 +177,13 @@ public final class MemoryStore: @unchecked Sendable {
         guard fresh.context.meta.applied == applied() else { return }
         writer = fresh
         _ = try checkpoint()
+        // What was rolled back keeps its room. Beyond the usual size of the file, the log needs that more.
+        let fileBytes = Int64(clamping: try files.size(fresh.database.path + "-wal"))
+        guard fresh.problem == nil, fileBytes >= 3 * options.walCheckpointBytes else { return }
+        do { try fresh.restartWriteAheadFile(walBytes: fileBytes) { false } } catch {
+            writer = nil
+            throw error
+        }
     }
 
     private func afterCheckpoint(_ writer: Writer) throws(StoreError) {
@@ -305,7 +314,7 @@ public final class MemoryStore: @unchecked Sendable {
         let path = directory.outgoingPath(index: applied.index, attempt: outgoingAttempts)
         let pinned = try PinnedState(generation: writer.generation, path: path, applied: applied)
         outgoing = pinned
-        return { [options] in pinned.copy(marginBytes: options.snapshotMarginBytes) }
+        return { [options, directory] in pinned.copy { options.snapshotMarginBytes + directory.growth.pendingBytes } }
     }
 
     /// Where an incoming snapshot may be written; on the same file system as the store.

@@ -22,7 +22,19 @@ public struct PosixStoreFiles: StoreFiles {
     public var isSingleThreaded: Bool { false }
 
     static func failure(_ doing: String, _ code: Int32 = errno) -> StoreError {
-        StoreError(doing: doing, message: String(cString: strerror(code)))
+        StoreError(doing: doing, message: String(cString: strerror(code)) + (code == EFBIG ? sizeLimitText : ""))
+    }
+
+    /// Empty unless this process may only write files up to some size.
+    static var sizeLimitText: String {
+        #if canImport(Glibc)
+        let resource = __rlimit_resource_t(RLIMIT_FSIZE.rawValue)
+        #else
+        let resource = RLIMIT_FSIZE
+        #endif
+        var limit = rlimit()
+        guard getrlimit(resource, &limit) == 0, limit.rlim_cur < Int64.max else { return "" }
+        return "; ulimit -f allows files of \(limit.rlim_cur) bytes"
     }
 
     private static func writeFailure(_ doing: @autoclosure () -> String) -> StoreError {

@@ -69,7 +69,7 @@ final class PinnedState: @unchecked Sendable {
     var isPinned: Bool { !isReleased.load(ordering: .relaxed) }
 
     /// - Parameter marginBytes: the copy is given up as soon as it would leave less than this free.
-    func copy(marginBytes: UInt64) -> Result<StoreSnapshot, StoreError> {
+    func copy(marginBytes: () -> UInt64) -> Result<StoreSnapshot, StoreError> {
         guard let source = take() else {
             return .failure(StoreError(doing: "copy a snapshot", message: "this pinned state was copied already"))
         }
@@ -97,12 +97,12 @@ final class PinnedState: @unchecked Sendable {
     }
 
     /// The backup reads through the open transaction, so later commits are invisible to it.
-    private func copyPages(from source: Database, marginBytes: UInt64) throws(StoreError) {
+    private func copyPages(from source: Database, marginBytes: () -> UInt64) throws(StoreError) {
         defer { isReleased.store(true, ordering: .relaxed) }
         let pageBytes = try source.integer("PRAGMA page_size")
         func requireRoom(pages: Int64) throws(StoreError) {
             try files.requireRoom(
-                UInt64(pages * pageBytes), marginBytes: marginBytes, in: StoreDirectory.parent(of: path),
+                UInt64(pages * pageBytes), marginBytes: marginBytes(), in: StoreDirectory.parent(of: path),
                 doing: "copy a snapshot")
         }
         try files.remove(path)

@@ -13,9 +13,10 @@ extension MemoryStore {
     /// both 3, and reads nothing else: until the cluster reaches the next level a new node has to speak like it.
     static func snapshotFormat(schemaVersion: Int64) -> UInt16 { UInt16(max(schemaVersion, BaselineSchema.version)) }
 
-    /// What is free beside the store, and what its last checkpoint had to do without. Any thread.
+    /// What is free after the next checkpoint, and what the last one had to do without. Any thread.
     public func room() -> (freeBytes: UInt64?, problem: String?) {
-        (files.freeBytes(directory.path), diskProblem.withLock { $0 })
+        let free = files.freeBytes(directory.path).map { $0 - min($0, directory.growth.pendingBytes) }
+        return (free, diskProblem.withLock { $0 })
     }
 
     /// Exactly `count` bytes of a snapshot made here.

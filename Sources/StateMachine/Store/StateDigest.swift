@@ -25,6 +25,8 @@ struct StateDigest {
 
     private let hash: SHA256
     private var effects = ByteWriter(capacity: 4096)
+    /// How much was hashed for all entries together.
+    private(set) var takenBytes = 0
 
     init() throws(StoreError) { hash = try SHA256() }
 
@@ -38,12 +40,14 @@ struct StateDigest {
 
     mutating func finish() throws(StoreError) -> [UInt8] {
         try hash.add(effects.bytes)
+        takenBytes += effects.bytes.count
         return try hash.finish()
     }
 
     private mutating func hashIfLarge() throws(StoreError) {
         guard effects.bytes.count >= Self.gatheredBytesMax else { return }
         try hash.add(effects.bytes)
+        takenBytes += effects.bytes.count
         effects.removeAll()
     }
 

@@ -7,6 +7,7 @@
 struct StoreDirectory: Sendable {
     let path: String
     let files: any StoreFiles
+    let growth: DatabaseGrowth
 
     private static let currentName = "CURRENT"
     private static let generationPrefix = "generation-"
@@ -17,6 +18,7 @@ struct StoreDirectory: Sendable {
     init(path: String, files: any StoreFiles) throws(StoreError) {
         self.path = path
         self.files = files
+        self.growth = DatabaseGrowth(files: files)
         try files.makeDirectory(path)
         // A directory whose name is not on the disk goes with a power cut, and everything synced in it goes too.
         try files.syncDirectory(StoreDirectory.parent(of: path))

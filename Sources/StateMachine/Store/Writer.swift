@@ -11,6 +11,7 @@ final class Writer {
     private let checkpointBytes: Int64
     private let pageBytes: Int64
     private var bytesWritten: Int64 = 0
+    private var bytesWrittenAtMeasure: Int64 = 0
     /// The last entry that is known to survive a power cut; 0 before the first checkpoint.
     private(set) var durableIndex: UInt64 = 0
     /// How much of the write-ahead file was in use at the last checkpoint, until somebody takes note of it.
@@ -32,6 +33,24 @@ final class Writer {
         self.checkpointBytes = options.walCheckpointBytes
         self.pageBytes = try database.integer("PRAGMA page_size")
         try database.execute("PRAGMA journal_size_limit = \(2 * checkpointBytes)")
+        _ = try measure()
+    }
+
+    /// Once this process has had the write lock, it keeps other programs from taking it.
+    func waitForOtherWriters() throws(StoreError) {
+        do { try database.execute("BEGIN IMMEDIATE; ROLLBACK") } catch {
+            guard error.sqliteCode & 0xff == SQLITE_BUSY else { throw error }
+            throw StoreError(
+                doing: "open \(database.path)", message: "another program is writing to it; end that and start again")
+        }
+    }
+
+    /// Publishes and returns the size that the database file has after a checkpoint.
+    private func measure() throws(StoreError) -> UInt64 {
+        let bytes = UInt64(try database.integer("PRAGMA page_count") * pageBytes)
+        generation.directory.growth.expect(bytes: bytes, at: database.path)
+        bytesWrittenAtMeasure = bytesWritten
+        return bytes
     }
 
     /// A writer with the counters that the database has, to go on after a transaction that was rolled back.
@@ -40,14 +59,21 @@ final class Writer {
         return try Writer(generation: generation, options: options)
     }
 
-    func apply(_ batch: [LogCommand]) throws(StoreError) -> [[UInt8]] {
+    func apply(_ batch: [LogCommand], mayEndEarly: Bool = false) throws(StoreError) -> [[UInt8]] {
         try database.statement("BEGIN IMMEDIATE").run()
         do {
             var outcomes: [[UInt8]] = []
             outcomes.reserveCapacity(batch.count)
-            for entry in batch { outcomes.append(try context.apply(entry)) }
+            let workBefore = context.workBytes
+            for entry in batch {
+                outcomes.append(try context.apply(entry))
+                if mayEndEarly, context.workBytes - workBefore >= checkpointBytes { break }
+            }
             try context.finishBatch()
             try database.statement("COMMIT").run()
+            // Asking costs a read transaction, which a small write is spared.
+            bytesWritten += database.takePagesWritten() * pageBytes
+            if bytesWritten - bytesWrittenAtMeasure >= checkpointBytes / 8 { _ = try measure() }
             try checkpointIfDue()
             return outcomes
         } catch {
@@ -71,11 +97,10 @@ final class Writer {
     /// Most of the work happens on another thread while applies go on; here only what came in meanwhile. Twice the
     /// allowance is the end of patience, so that the file stays bounded on any disk.
     private func checkpointIfDue() throws(StoreError) {
-        bytesWritten += database.takePagesWritten() * pageBytes
         if background.isFinished || bytesWritten >= 2 * checkpointBytes {
             try checkpoint()
         } else if bytesWritten >= checkpointBytes && !background.isRunning {
-            if try hasRoomToMove() { try background.start(generation) }
+            if try hasRoomToMove() { try background.start(generation) } else { try checkpoint() }
         }
     }
 
@@ -96,13 +121,14 @@ final class Writer {
         // file are as durable as pages in the database. (That file carries no locks, so opening it beside SQLite is safe.)
         if code == SQLITE_FULL || moved < frames { try database.files.syncFile(database.path + "-wal") }
         checkpointedWALBytes = code == SQLITE_FULL ? nil : Int64(frames) * pageBytes
+        bytesWrittenAtMeasure = 0
         bytesWritten = 0
         durableIndex = context.meta.applied.index
     }
 
     /// A checkpoint that cannot finish would only take the last room from the write-ahead file.
     private func hasRoomToMove() throws(StoreError) -> Bool {
-        let bytes = UInt64(try database.integer("PRAGMA page_count") * pageBytes)
+        let bytes = try measure()
         guard let free = database.files.freeBytes(database.path), free < bytes else { return true }
         return try database.files.size(database.path) + free >= bytes
     }

@@ -32,6 +32,10 @@ private final class NotingMachine: ReplicatedStateMachine, @unchecked Sendable {
         batches.append((time.nowNanoseconds, commands.map(\.position.index.rawValue)))
         return commands.map { _ in [] }
     }
+    var takenCountMax = Int.max
+    func applyFirst(of commands: [CommittedCommand]) throws(StateMachineError) -> [[UInt8]] {
+        try apply(Array(commands.prefix(takenCountMax)))
+    }
     func checkpoint() throws(StateMachineError) -> LogPosition {
         checkpoints.append(position.index.rawValue)
         return position
@@ -124,6 +128,21 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
         bench.run()
         #expect(bench.machine.batches.map(\.indexes) == [[1, 2, 3, 4], [5, 6, 7, 8], [9, 10]])
         #expect(bench.applied == [4, 8, 10])
+    }
+
+    @Test func `compressed commands count at their full size`() {
+        let bench = ApplierBench { $0.applyBatchBytesMax = 100_000 }
+        bench.submit(entries(1...5, bytes: 60_000))
+        bench.run()
+        #expect(bench.applied == [2, 4, 5])
+    }
+
+    @Test func `what the state machine leaves out goes into the next transaction`() {
+        let bench = ApplierBench()
+        bench.machine.takenCountMax = 2
+        bench.submit(entries(1...5))
+        bench.run()
+        #expect(bench.applied == [2, 4, 5] && bench.failures.isEmpty)
     }
 
     @Test func `a transaction ends when it reached its bytes`() {

@@ -17,6 +17,7 @@ final class LocalService: MemoryService {
     private struct State {
         var index: UInt64 = 0
         var submitFailure: ServiceError?
+        var failingFromIndex: UInt64 = 0
         var barrierFailure: ServiceError?
         var readFailure: ServiceError?
         var barriers: [Consistency] = []
@@ -68,7 +69,7 @@ final class LocalService: MemoryService {
         _ envelope: CommandEnvelope, timeoutMilliseconds: Int
     ) async throws(ServiceError) -> Committed {
         let result: Result<Committed, ServiceError> = state.withLock { state in
-            if let failure = state.submitFailure { return .failure(failure) }
+            if let failure = state.submitFailure, state.index >= state.failingFromIndex { return .failure(failure) }
             state.submitted.append(envelope)
             state.index += 1
             do {
@@ -148,7 +149,12 @@ final class LocalService: MemoryService {
     var submitted: [CommandEnvelope] { state.withLock { $0.submitted } }
     /// Runs once, when the next read has been confirmed and not begun.
     func interpose(_ body: @escaping @Sendable () async -> Void) { state.withLock { $0.afterBarrier = body } }
-    func failSubmits(_ failure: ServiceError?) { state.withLock { $0.submitFailure = failure } }
+    func failSubmits(_ failure: ServiceError?, after count: UInt64 = 0) {
+        state.withLock { state in
+            state.submitFailure = failure
+            state.failingFromIndex = state.index + count
+        }
+    }
     func failBarriers(_ failure: ServiceError?) { state.withLock { $0.barrierFailure = failure } }
     func failReads(_ failure: ServiceError?) { state.withLock { $0.readFailure = failure } }
 }
@@ -173,7 +179,7 @@ struct Contract {
 
     init(
         cluster: (any ClusterService)? = nil, featureLevel: UInt16 = FeatureLevel.max,
-        store: StoreOptions = StoreOptions()
+        store: StoreOptions = StoreOptions(), removalStepBytes: Int = OperationOptions().removalStepBytes
     ) throws {
         let service = try LocalService(featureLevel: featureLevel, options: store)
         let clock = clock
@@ -182,7 +188,9 @@ struct Contract {
         api = MemoryAPI(
             MemoryOperations(
                 service: service, cluster: cluster,
-                options: OperationOptions(clockNanoseconds: { clock.nanoseconds }, random: { random.next() })))
+                options: OperationOptions(
+                    clockNanoseconds: { clock.nanoseconds }, random: { random.next() },
+                    removalStepBytes: removalStepBytes)))
     }
 
     func send(

@@ -77,4 +77,14 @@ import Testing
         #expect(error?.description.contains("may or may not have taken effect") == true)
         #expect(node.requests.count { $0.method == "DELETE" } == 1)
     }
+
+    @Test func `a 404 without an applied index counts only after the others were asked`() async throws {
+        let other = try ScriptedNode { _ in .json(404, #"{"error":"no route"}"#) }
+        let node = try ScriptedNode { _ in .json(200, #"{"deleted":true}"#) }
+        let busy = try ScriptedNode { _ in .json(503, #"{"error":"no leader"}"#) }
+        defer { for node in [other, node, busy] { node.stop() } }
+        #expect(try await client([other, node]).delete(id: "a") == .deleted)
+        #expect(try await client([other, other]).memory(id: "a") == nil)
+        await #expect(throws: ClientError.self) { try await client([other, busy], milliseconds: 300).memory(id: "a") }
+    }
 }

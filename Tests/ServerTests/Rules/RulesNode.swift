@@ -22,6 +22,11 @@ final class RulesNode {
         other = port.map { NodeConnection(Endpoint(host: "127.0.0.1", port: $0)) }
     }
 
+    init(_ contract: Contract) {
+        self.contract = contract
+        other = nil
+    }
+
     func send(_ request: ClientRequest) async throws -> Reply {
         if let other {
             let response = try await other.send(request, within: .seconds(30))

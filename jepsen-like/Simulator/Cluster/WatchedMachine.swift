@@ -23,7 +23,15 @@ final class WatchedMachine: ReplicatedStateMachine, @unchecked Sendable {
     func digest(at index: LogIndex) -> [UInt8]? { machine.digest(at: index) }
 
     func apply(_ commands: [CommittedCommand]) throws(StateMachineError) -> [[UInt8]] {
-        let outcomes = try machine.apply(commands)
+        try apply(commands, mayEndEarly: false)
+    }
+
+    func applyFirst(of commands: [CommittedCommand]) throws(StateMachineError) -> [[UInt8]] {
+        try apply(commands, mayEndEarly: true)
+    }
+
+    private func apply(_ commands: [CommittedCommand], mayEndEarly: Bool) throws(StateMachineError) -> [[UInt8]] {
+        let outcomes = try mayEndEarly ? machine.applyFirst(of: commands) : machine.apply(commands)
         changed(machine.appliedPosition())
         tell(.applied)
         return outcomes

@@ -75,9 +75,17 @@ final class LedgerMachine: ReplicatedStateMachine, @unchecked Sendable {
     func digest(at index: LogIndex) -> [UInt8]? { machine.digest(at: index) }
 
     func apply(_ commands: [CommittedCommand]) throws(StateMachineError) -> [[UInt8]] {
+        try apply(commands, mayEndEarly: false)
+    }
+
+    func applyFirst(of commands: [CommittedCommand]) throws(StateMachineError) -> [[UInt8]] {
+        try apply(commands, mayEndEarly: true)
+    }
+
+    private func apply(_ commands: [CommittedCommand], mayEndEarly: Bool) throws(StateMachineError) -> [[UInt8]] {
         // Noted first: a batch outlives a failure of the checkpoint that follows its commit.
         for command in commands { ledger.applied(command, on: node) }
-        let outcomes = try machine.apply(commands)
+        let outcomes = try mayEndEarly ? machine.applyFirst(of: commands) : machine.apply(commands)
         ledger.count(.applied)
         return outcomes
     }

@@ -30,12 +30,14 @@ extension ApplyContext {
     func archive(_ command: ArchiveCommand) throws(StoreError) -> Outcome {
         var archived: [String] = []
         var missing: [String] = []
-        for id in command.ids {
+        // The proposer sees from the outcome which ids are left for its next step.
+        for id in command.ids where !isStepFull {
             guard let existing = try visibleMemory(id: id) else {
                 missing.append(id)
                 continue
             }
             if !terms.isDryRun { try archive(existing, reason: command.reason, at: command.at, as: .archived) }
+            countRemoval(of: existing.memory)
             archived.append(id)
         }
         return .archived(ids: archived, missing: missing)

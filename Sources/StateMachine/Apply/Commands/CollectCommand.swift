@@ -41,8 +41,10 @@ extension ApplyContext {
             "SELECT row FROM memories WHERE expires_at < ?1 ORDER BY expires_at, row LIMIT ?2",
             [.text(command.at), .count(command.countMax)]
         ) { $0.int64(0) }
-        for number in expired {
+        for (count, number) in expired.enumerated() {
+            if isStepFull { return .unfinished(count: count, removalPlace) }
             guard let row = try memory(row: number) else { continue }
+            countRemoval(of: row.memory)
             if try isKeptStandard(row.memory) {
                 try makePermanent(row, at: command.at)
             } else {
