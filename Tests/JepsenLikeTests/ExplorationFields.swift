@@ -47,6 +47,8 @@ extension RaftCore {
         "random", "nextHandoverTicks", "handoverFailures", "applyStalledTicks", "lastIndexBefore", "lastIndexLately",
         // Explorations begin with a founded cluster.
         "isFresh",
+        // Always zero, because explorations leave `graceEntriesMax` at that.
+        "graceEntries",
         // Empty between steps, or only for observers.
         "staged", "outbox", "ignoredMessages", "reported", "configurationIsNews", "reportedConfiguration",
         "removalIsReported",

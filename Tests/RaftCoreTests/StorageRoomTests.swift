@@ -96,4 +96,22 @@ import Testing
         node.step(.transferLeadership(target: nil))
         #expect(node.core.transfer?.target == CoreDriver.three)
     }
+
+    @Test func `a follower that has just become low takes a few small entries, and then no more`() {
+        var options = options
+        options.graceEntriesMax = 2
+        var cluster = TestCluster(nodes: 3, options: options)
+        cluster.elect(0)
+        cluster.step(2, .storageLow(true))
+        cluster.tickAll(times: 4)
+        for number in 0..<4 {
+            let proposal = cluster.propose(0)
+            cluster.tickAll(times: 4)
+            #expect(cluster.nodes[2].appliedProposals.contains(proposal) == (number < 2))
+        }
+        cluster.step(2, .storageLow(false))
+        cluster.tickAll(times: 4)
+        #expect(cluster.nodes[2].core.commit == cluster.nodes[0].core.commit)
+        cluster.expectNoProblems()
+    }
 }

@@ -16,6 +16,9 @@ public struct CoreOptions: Hashable, Sendable {
     public var uncommittedBytesMax: Int
     /// Committed and not yet applied; beyond it a leader refuses proposals and a follower entries (bug 72).
     public var unappliedBytesMax: Int
+    /// A follower whose disk has become low still takes so many small entries. Disks that fill together are noticed a
+    /// moment apart, and a follower that missed one entry then could never help the next leader to commit.
+    public var graceEntriesMax = 0
     /// Applied, durable entries kept in memory for followers that lag a little.
     public var tailBytesMax: Int
     /// One proposal.

@@ -19,7 +19,7 @@ extension RaftCore {
         }
         let reply = HeartbeatReply(
             round: heartbeat.round, featureLevelMax: options.featureLevelMax, matched: min(verified, durableIndex),
-            hasNoRoom: refusedForSpace || storageIsLow, storageIsLow: storageIsLow,
+            hasNoRoom: refusedForSpace || (storageIsLow && graceEntries == 0), storageIsLow: storageIsLow,
             promiseNanoseconds: promisedNanoseconds)
         send(to: message.from, .heartbeatReply(reply))
         // Sent a heartbeat ago and not here: lost. Without a later append nothing else would show it for a long time.
@@ -113,7 +113,9 @@ extension RaftCore {
         var room = storageIsLow ? 0 : options.unappliedBytesMax - log.bytes(after: applied, through: commit)
         var end = start
         if room <= 0 {
-            while end < entries.count && isEssential(entries[end], commit: leaderCommit) { end += 1 }
+            while end < entries.count, isEssential(entries[end], commit: leaderCommit) || spendGrace(on: entries[end]) {
+                end += 1
+            }
         }
         while end < entries.count && room > 0 {
             room -= entries[end].costBytes
@@ -121,6 +123,15 @@ extension RaftCore {
         }
         refusedForSpace = end < entries.count
         return end
+    }
+
+    /// This holds what a cluster writes by itself, such as the readings of its clocks.
+    private static let graceEntryBytesMax = 512
+
+    private mutating func spendGrace(on entry: Entry) -> Bool {
+        guard graceEntries > 0, entry.costBytes <= Self.graceEntryBytesMax else { return false }
+        graceEntries -= 1
+        return true
     }
 
     /// What a leader of this term must get committed before it can do anything, reads and changes of membership

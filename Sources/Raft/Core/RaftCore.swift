@@ -55,6 +55,8 @@ public struct RaftCore: Sendable {
     /// Entries were left unaccepted because apply is behind or the disk is full; the leader is told when there is room.
     package internal(set) var refusedForSpace = false
     package internal(set) var storageIsLow = false
+    /// What is left of `graceEntriesMax` since the disk became low.
+    package internal(set) var graceEntries = 0
 
     /// This process began with an empty directory and has had no part in founding a cluster since.
     var isFresh = false
@@ -261,6 +263,7 @@ public struct RaftCore: Sendable {
     }
 
     private mutating func storageChanged(isLow: Bool) {
+        if isLow != storageIsLow { graceEntries = isLow ? options.graceEntriesMax : 0 }
         storageIsLow = isLow
         askForRefusedEntries()
     }

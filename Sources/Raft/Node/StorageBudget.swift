@@ -49,6 +49,7 @@ public struct StorageBudget: Hashable, Sendable {
         var options = options
         options.uncommittedBytesMax = min(options.uncommittedBytesMax, 2 * unitBytes)
         options.unappliedBytesMax = min(options.unappliedBytesMax, 2 * unitBytes)
+        options.graceEntriesMax = 32
         return options
     }
 }

@@ -100,8 +100,11 @@ public enum OutcomeCodec {
             writer.text(id)
         case .idempotencyMismatch:
             writer.byte(Kind.idempotencyMismatch.rawValue)
-        case .denied, .queued, .refused, .voted, .decided, .promoted, .linked, .counted, .unfinished, .invalidated,
-            .entity,
+        case .unfinished(let count, let place):
+            writer.byte(Kind.unfinished.rawValue)
+            writer.signed(Int64(count))
+            place.write(to: &writer)
+        case .denied, .queued, .refused, .voted, .decided, .promoted, .linked, .counted, .invalidated, .entity,
             .standardSet, .archived, .imported, .pushed, .merged:
             writeLaterKind(outcome, to: &writer)
         }
@@ -135,10 +138,6 @@ public enum OutcomeCodec {
         case .linked(let created):
             begin(.linked)
             writer.byte(created ? 1 : 0)
-        case .unfinished(let count, let place):
-            begin(.unfinished)
-            writer.signed(Int64(count))
-            place.write(to: &writer)
         case .counted(let count):
             begin(.counted)
             writer.signed(Int64(count))
@@ -170,7 +169,7 @@ public enum OutcomeCodec {
             begin(.merged)
             write(report, to: &writer)
         case .none, .stored, .storedBatch, .updated, .deleted, .touched, .registerSet, .notFound, .versionConflict,
-            .registerConflict, .titleTaken, .idTaken, .idempotencyMismatch:
+            .registerConflict, .titleTaken, .idTaken, .idempotencyMismatch, .unfinished:
             preconditionFailure("\(outcome) is written by the other half")
         }
     }
@@ -210,8 +209,7 @@ public enum OutcomeCodec {
             return .titleTaken(title: title, namespace: namespace, ownerID: try text("owner id", from: &reader))
         case .idTaken: return .idTaken(id: try text("id", from: &reader))
         case .denied, .queued, .refused, .voted, .decided, .promoted, .linked, .counted, .unfinished, .invalidated,
-            .entity,
-            .standardSet, .archived, .imported, .pushed, .merged:
+            .entity, .standardSet, .archived, .imported, .pushed, .merged:
             return try readLaterKind(kind, from: &reader)
         }
     }
