@@ -1,6 +1,6 @@
 /// Where the tests find the model and the fixtures.
 ///
-/// Owns: the paths. Must never: download anything; without a model the tests that need it are skipped.
+/// Nothing is downloaded: without a model, the tests that need it are skipped.
 import Foundation
 import JSON
 import Testing

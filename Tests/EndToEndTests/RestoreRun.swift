@@ -5,7 +5,7 @@ import Testing
 
 /// A directory of a stopped node with three memories, and room beside it for what is restored from it.
 ///
-/// Owns: a temporary directory. Must never: leave it there, which is what `with` is for.
+/// The directory is temporary; `with` removes it.
 struct RestoreRun {
     static let words = ["--segment-bytes", "16777216"]
 

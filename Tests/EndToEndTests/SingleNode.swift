@@ -5,7 +5,7 @@ import Testing
 
 /// A single real node on a directory the test chooses, with its output elsewhere: what a full disk must not swallow.
 ///
-/// Owns: one process. Must never: leave it running, which is what `end` is for.
+/// Call `end` so that the process is not left running.
 struct SingleNode {
     struct Ending {
         var exit: ChildExit?

@@ -9,7 +9,7 @@ import Testing
 
 /// One real node and one model of a v0.6.3 node, and between them a sync whose cycles happen when a test says so.
 ///
-/// Owns: both nodes and the state file. Must never: wait for a time instead of an answer.
+/// The fixture waits for answers, never for a fixed time.
 struct SyncFixture {
     let real: RealCluster
     let peer: FormerPeer

@@ -85,7 +85,7 @@ import Testing
 
 /// A listener that keeps every request and answers 200, one of them only when it is told to.
 ///
-/// Owns: its socket and thread. Must never: wait longer than its deadline for a client.
+/// It runs on its own thread and waits for a client only until its deadline.
 private final class HookReceiver: Sendable {
     struct Request: Sendable {
         /// Names in lower case.

@@ -1,6 +1,6 @@
-/// Nodes of the model for one test, on free ports, and the waiting that tests do.
+/// Starts model nodes on free ports for one test.
 ///
-/// Owns: the life of these nodes. Must never: wait for a time instead of an event.
+/// Its helpers wait for events, never for a fixed time.
 import Foundation
 import JSON
 import Testing

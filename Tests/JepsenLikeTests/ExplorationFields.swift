@@ -1,7 +1,7 @@
-/// The stored properties that the exploration's encoding was written for: each is encoded, fixed by `forgetElapsedTime`,
-/// empty between steps, or of no influence on later steps.
+/// The stored properties that the exploration's encoding was written for: each is encoded, fixed by
+/// `forgetElapsedTime`, empty between steps, or of no influence on later steps.
 ///
-/// Owns: the comparison with what the types really hold, so that a new property cannot be forgotten there.
+/// The list is compared with what the types really hold, so that the encoding cannot miss a new property.
 @testable import RaftCore
 
 extension RaftCore {

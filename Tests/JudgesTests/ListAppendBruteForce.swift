@@ -1,7 +1,7 @@
 /// Strict serializability by its definition: some order of the transactions gives every read what it saw, and agrees
 /// with real time.
 ///
-/// Owns: the plainest search there is. Must never: share a thought with the judge that it is held against.
+/// The search is as plain as possible and must share no logic with the judge that it checks.
 
 import JSON
 import Judges

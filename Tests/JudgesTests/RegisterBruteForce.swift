@@ -1,6 +1,6 @@
 /// Linearizability by its definition: some order of the operations fits the register and real time.
 ///
-/// Owns: the plainest search there is. Must never: share a thought with the judge that it is held against.
+/// The search is as plain as possible and must share no logic with the judge that it checks.
 
 import JSON
 import Judges

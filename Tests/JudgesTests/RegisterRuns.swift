@@ -1,6 +1,7 @@
 /// Histories of registers whose verdict is known: valid ones, and each way of spoiling one.
 ///
-/// Owns: register clients, and lies that no order can explain. Every written value is unique where a lie depends on it.
+/// A spoiled history contains a false answer that no order can explain. Written values are unique where that depends on
+/// it.
 
 import JSON
 import Judges

@@ -1,7 +1,6 @@
 /// Clients at work on a correct object: histories that are valid by construction.
 ///
-/// Owns: who asks when, when it takes effect, and what of it the clients hear. Must never: give an answer that the
-/// object did not give at some moment between question and answer.
+/// Every answer is one that the object gave at some moment between the request and the reply.
 
 import JSON
 import Judges

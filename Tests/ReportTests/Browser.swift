@@ -1,6 +1,6 @@
 /// A real browser that opens pages without a window and gives back what became of them.
 ///
-/// Owns: the browser's process and its deadline. Must never: leave a process or a file behind.
+/// The browser runs under a deadline and must leave no process or file behind.
 import Foundation
 import Testing
 

@@ -1,6 +1,6 @@
 /// Tests that open the pages in a browser.
 ///
-/// Owns: that scripts run to their end and react to a link. Must never: pass where no browser ran.
+/// They check that scripts run to their end and react to a link. They must not pass if no browser ran.
 import Judges
 import Testing
 

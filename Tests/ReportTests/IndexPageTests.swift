@@ -1,6 +1,6 @@
 /// Tests of the page over several runs, as text.
 ///
-/// Owns: order, escaping and links. Must never: need a browser.
+/// They cover order, escaping and links, and need no browser.
 import JSON
 import Judges
 import Testing

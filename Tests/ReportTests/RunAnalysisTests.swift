@@ -1,6 +1,6 @@
 /// Tests of what the report works out from a history.
 ///
-/// Owns: spans of faults and roles, figures by second, and the choice of calls. Must never: look at a page.
+/// They cover the spans of faults and roles, the figures per second and the choice of calls.
 import JSON
 import Judges
 import Testing

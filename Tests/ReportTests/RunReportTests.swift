@@ -1,6 +1,6 @@
 /// Tests of the report's page as text.
 ///
-/// Owns: that it holds what it must and nothing that a run could smuggle in. Must never: compare whole pages.
+/// They check that the page has the required parts and that a run cannot inject markup. They never compare whole pages.
 import JSON
 import Judges
 import Testing

@@ -1,6 +1,6 @@
 /// A small run for the tests of the report, with a text in every place that a run can put one.
 ///
-/// Owns: the run. Must never: be random.
+/// Nothing in it is random.
 import JSON
 import Judges
 import Report

@@ -1,6 +1,6 @@
 /// Who the memories are about: people who talk to an agent, and projects whose agents keep notes.
 ///
-/// Owns: drawing them, with namespaces and manner of speech. Must never: give two of them the same name.
+/// Each is drawn with a unique name, a namespace and a manner of speech.
 
 /// How a namespace's memories speak and how questions to it are put.
 struct Manner: Sendable {

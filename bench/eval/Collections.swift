@@ -1,7 +1,6 @@
 /// Answers that lie in two to four memories.
 ///
-/// Owns: the wording of the members and of the question for all of them. Must never: make a memory elsewhere
-/// that answers the question too; the fixed slots see to that.
+/// The fixed slots ensure that no memory outside a collection also answers its question.
 
 struct Collection: Sendable {
     var titles: [String]

@@ -1,7 +1,7 @@
 /// Which words of a text carry meaning, and when two of them count as the same.
 ///
-/// Owns: the stop words and the light stem of the label check. Must never: be used by what is measured; a ranking has
-/// rules of its own.
+/// These stop words and this light stemming are for the label check. A ranking that is being measured must not use
+/// them.
 
 enum ContentWords {
     static let stopWords = Set(

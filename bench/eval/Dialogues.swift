@@ -1,7 +1,7 @@
 /// Two turns of a conversation: a question in it, and an answer that means nothing alone.
 ///
-/// Owns: the wording of both and of the question that is asked much later. Must never: let the answer turn share a
-/// content word with the later question; the label check throws such a question away.
+/// The answer must share no content word with the question that is asked about it much later, or the label check
+/// discards that question.
 
 struct Dialogue: Sendable {
     var asking: String

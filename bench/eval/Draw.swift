@@ -1,7 +1,7 @@
 /// Chance that repeats itself: the same seed gives the same numbers on every system and with every compiler.
 ///
-/// Owns: the number sequence, every way to use it (the standard library may change how it maps bits to ranges), and
-/// which words of a table may be drawn. Must never: ask the system for randomness, or depend on the order of hash
+/// All draws are implemented here, because the standard library may change how it maps bits to ranges. This code also
+/// decides which words of a table may be drawn. It must not use system randomness or depend on the order of hash
 /// tables.
 
 /// SplitMix64: small, fast, and good enough to shuffle words.

@@ -1,6 +1,6 @@
 /// The steps of an evaluation, one after the other.
 ///
-/// Owns: what is printed when. Must never: measure a mode after another one has changed the store.
+/// A mode must not be measured after another one has changed the store.
 import Client
 import ClusterTools
 import Foundation

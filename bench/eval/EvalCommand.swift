@@ -1,6 +1,6 @@
 /// `mneme-eval`: makes a labelled set, asks a node its questions, says how well it remembered.
 ///
-/// Owns: the arguments and the order of the steps. Must never: leave a node behind that it started.
+/// It stops any node that it started.
 import ArgumentParser
 import Client
 import ClusterTools

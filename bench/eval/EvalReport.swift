@@ -1,7 +1,7 @@
 import ClusterTools
 /// The result as tables for people and as JSON for programs.
 ///
-/// Owns: their layout. Must never: round before it compares.
+/// Figures are compared before they are rounded.
 import Foundation
 import JSON
 

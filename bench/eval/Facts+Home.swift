@@ -1,7 +1,6 @@
 /// Facts about home, health and belongings.
 ///
-/// Owns: the wording of these facts and their questions. Must never: use a word because a ranking likes
-/// it.
+/// Never choose a word because a ranking favours it.
 
 extension Facts {
     static let home: [FactKind] = [

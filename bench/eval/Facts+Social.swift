@@ -1,7 +1,6 @@
 /// Facts about other people, journeys, tastes and events.
 ///
-/// Owns: the wording of these facts and their questions. Must never: use a word because a ranking likes
-/// it.
+/// Never choose a word because a ranking favours it.
 
 extension Facts {
     static let social: [FactKind] = [

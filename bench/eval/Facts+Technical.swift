@@ -1,7 +1,6 @@
 /// Facts about systems and decisions, as agents of software teams keep them.
 ///
-/// Owns: the wording of these facts and their questions. Must never: use a word because a ranking likes
-/// it.
+/// Never choose a word because a ranking favours it.
 
 extension Facts {
     /// `{place}` is the service, with its project's name or without.

@@ -1,6 +1,6 @@
 /// Judges whether a question and its labels fit, on the finished texts.
 ///
-/// Owns: one rule per kind of question and the rules for all. Must never: look at a ranking's results.
+/// There is one rule for each kind of question, and some for all kinds. None may look at a ranking's results.
 
 struct LabelCheck {
     let memories: [Int: EvalMemory]

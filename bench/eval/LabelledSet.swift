@@ -1,6 +1,6 @@
 /// What a labelled set is: memories, questions, and which memories answer which question.
 ///
-/// Owns: those types, their canonical bytes and the hash over them. Must never: know how a set is made or asked.
+/// A set has a canonical byte form, over which its hash is computed.
 import JSON
 
 /// What makes a question hard; each kind is reported on its own.

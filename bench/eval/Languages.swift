@@ -1,8 +1,8 @@
 /// Memories and questions in other languages, some of which set no blanks between words.
 ///
-/// Owns: the texts, written and labelled by a language model. A question asks in a sentence of its own and shares some words
-/// with its answer; the other memories of the language are its rivals. Must never: hold an English word that an English
-/// question could ask for.
+/// The texts were written and labelled by a language model. A question is a sentence of its own and shares some words
+/// with its answer; the other memories of the language are its rivals. No text may contain an English word that an
+/// English question could ask for.
 
 import JSON
 

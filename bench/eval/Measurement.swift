@@ -1,6 +1,6 @@
 /// How well a mode found the evidence, and how fast.
 ///
-/// Owns: the metrics and their averages. Must never: average over different sets of questions.
+/// Averages must never be taken over different sets of questions.
 import JSON
 
 /// Averages over some questions.

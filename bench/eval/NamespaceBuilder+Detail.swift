@@ -1,6 +1,6 @@
 /// Questions where a detail decides: which sibling, which token, which time, which of several memories.
 ///
-/// Owns: planting those. Must never: make two siblings agree in the detail that is asked for.
+/// Siblings must differ in the detail that is asked for.
 
 extension NamespaceBuilder {
     mutating func plantClusters() {

@@ -1,6 +1,6 @@
 /// Facts and the questions that ask for them plainly, wordily or with typing errors; and all the talk around them.
 ///
-/// Owns: which fact gets which kind of question. Must never: state the same kind of fact twice for the same person.
+/// Each kind of fact is stated at most once for a person.
 
 extension NamespaceBuilder {
     mutating func plantFacts() {

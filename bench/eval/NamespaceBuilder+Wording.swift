@@ -1,6 +1,6 @@
 /// Questions that say it in other words: synonyms, other forms of a word, and the turn after.
 ///
-/// Owns: planting those. Must never: keep a pair whose words overlap where they must not.
+/// A pair is dropped if its words overlap where they should differ.
 
 extension NamespaceBuilder {
     mutating func plantParaphrases() {

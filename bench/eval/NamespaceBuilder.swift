@@ -1,7 +1,6 @@
 /// Collects what one person or project says, and the questions about it.
 ///
-/// Owns: drafts, their grouping into turns that belong together, and the scope of questions. Must never: give a draft a
-/// time or an id; that is done when all drafts are known.
+/// Drafts are grouped into turns that belong together. They get times and ids later, when all drafts are known.
 
 /// A memory before it has a time and an id.
 struct Draft: Sendable {

@@ -1,7 +1,6 @@
 /// Sentence frames for paraphrased questions: the memory and the question share no content word.
 ///
-/// Owns: for every category, what is said and how it is asked in other words. Must never: repeat a word; the
-/// label check throws such a question away, and a table full of them gives no questions.
+/// The label check discards a question that repeats a word, so a table full of such frames would yield no questions.
 
 /// `{w}` is the word of the memory, `{o}` the other expression in the question.
 struct ParaphraseFrame: Sendable {

@@ -1,7 +1,6 @@
 /// The node under test, as the evaluation uses it: importing the set and asking questions.
 ///
-/// Owns: the two requests and the clock around a question. Must never: send more fields than the mode asks for, or take
-/// an error for an empty answer.
+/// Each question is timed and sends only the fields that its mode asks for. An error never counts as an empty answer.
 import Client
 import JSON
 

@@ -1,6 +1,6 @@
 /// A node of our own for one evaluation, in a directory of its own.
 ///
-/// Owns: starting it, learning its port, ending it, removing its files. Must never: leave it running.
+/// Afterwards the node is stopped and its files are removed.
 import Client
 import ClusterTools
 import Foundation

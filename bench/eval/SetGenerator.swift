@@ -1,6 +1,6 @@
 /// Makes the labelled set: a cast, what its members say over months, and questions with known answers.
 ///
-/// Owns: how much of everything there is. Must never: depend on anything but seed, split, sizes and the end date.
+/// The result depends only on the seed, the split, the sizes and the end date.
 
 struct SetGenerator {
     struct Sizes: Sendable {

@@ -1,7 +1,7 @@
 /// What a slot of a template may hold.
 ///
-/// Owns: the map from slot names to word tables, and the made-up numbers, codes and dates. Must never: return the same
-/// few values again and again, or a value that exists outside this set (telephone numbers are of no real range).
+/// Slots are filled from word tables or with made-up numbers, codes and dates. Values must vary widely and must not
+/// exist outside this set: telephone numbers, for example, belong to no real range.
 
 enum SlotValues {
     private static let tables: [String: [String]] = [

@@ -1,6 +1,6 @@
 /// Memories that nobody asks about: greetings, opinions, half-made plans, and talk about the same things as the facts.
 ///
-/// Owns: their wording. Must never: answer a question; statements here are wishes, questions, hearsay or noise.
+/// None of them may answer a question, so they are all wishes, questions, hearsay or noise.
 
 enum SmallTalk {
     static let personal = [

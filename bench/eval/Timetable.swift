@@ -1,6 +1,6 @@
 /// Turns groups of drafts into conversations with times, titles, tags and ids.
 ///
-/// Owns: when things are said and how turns are marked. Must never: change the order of what was placed in order.
+/// Drafts that were placed in order keep that order.
 import JSON
 
 struct Timetable {

@@ -1,6 +1,6 @@
 /// Slips of the keyboard and of the ear.
 ///
-/// Owns: how a word is misspelt. Must never: change a word of fewer than four letters or return the word unchanged.
+/// Words of fewer than four letters are never misspelt, and a misspelling always differs from its word.
 
 enum Typos {
     private static let keyboard = ["qwertyuiop", "asdfghjkl", "zxcvbnm"]

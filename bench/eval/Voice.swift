@@ -1,6 +1,6 @@
 /// Who a sentence speaks about, and templates that agree with it.
 ///
-/// Owns: pronouns, verb agreement and the filling of `{slots}`. Must never: leave a brace in a finished text.
+/// It handles pronouns and verb agreement, and fills `{slots}`. No brace may remain in a finished text.
 
 /// How one person appears in sentences.
 struct Voice: Sendable, Equatable {

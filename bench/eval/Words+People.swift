@@ -1,7 +1,7 @@
 /// Names of people and what they are to each other.
 ///
-/// Owns: first and last names from many languages, and words for relatives and roles. Must never: name a real person
-/// on purpose, or put a first name into two of the lists (a name decides the pronoun).
+/// The names come from many languages and are not meant to be those of real people. A first name decides the pronoun,
+/// so it may appear in only one list.
 
 extension Words {
     static let namesShe = list(

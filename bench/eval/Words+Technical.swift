@@ -1,7 +1,6 @@
 /// The vocabulary of software teams.
 ///
-/// Owns: invented project and service names, tools, failures, settings and code identifiers. Must never: describe a
-/// real company's systems.
+/// The names of projects and services are invented. Nothing here may describe a real company's systems.
 
 extension Words {
     static let projects = list(

@@ -1,7 +1,6 @@
 /// Places, organisations and the things of a household.
 ///
-/// Owns: the nouns that everyday facts are filled with. Must never: carry a fact; a word here stands for nothing but
-/// itself.
+/// Everyday facts are filled with these nouns. A word must not imply a fact by itself.
 
 extension Words {
     static let cities = list(

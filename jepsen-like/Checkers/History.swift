@@ -1,6 +1,6 @@
 /// What all clients of one run did and saw, in the order in which it happened.
 ///
-/// Owns: the order stamps of invocations and completions. Must never: turn an unknown end into a known one.
+/// An unknown outcome must stay unknown.
 public struct History: Sendable {
     public private(set) var operations: [Operation] = []
     private var order: UInt32 = 0

@@ -5,7 +5,7 @@
 /// an append has its place as level, a read the length it saw. Elle's "incompatible order", phantom, duplicate and
 /// aborted read fall out on the way.
 ///
-/// Owns: the check of all lists of a history. Must never: use what a node says of log indexes.
+/// The check does not use the log indexes that nodes report.
 public enum ListChecker {
     public static func check(_ history: History) -> Verdict { check(history.operations) }
 

@@ -3,8 +3,8 @@
 /// Linear time, whatever was open: the log says what became of it. It rests on the indexes nodes report, so it stands
 /// beside the checks that use no index and never replaces them.
 ///
-/// Owns: replay, acknowledged writes, refused copies, exactly once, real time by index. Must never: excuse an answer
-/// because the log says so; both have to fit.
+/// It also checks acknowledged writes, refused copies, exactly-once execution and real-time order by index. The log
+/// never excuses a wrong answer: both have to fit.
 public struct LogChecker {
     /// A copy of a request that a node promised never to apply.
     public struct Refused: Hashable, Sendable {

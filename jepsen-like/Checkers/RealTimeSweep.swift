@@ -1,7 +1,7 @@
 /// Real-time order against any other order: what ended before something else began must not come after it.
 ///
-/// Owns: the sweep. Every operation has a level (a log index, a place in a list). Something that changes the state must
-/// have a higher level than all that ended before it began, a read at least the same.
+/// Every operation has a level, such as a log index or a place in a list. A change must have a higher level than
+/// everything that ended before it began; a read must have at least the same.
 struct RealTimeSweep {
     struct Item {
         var level: UInt64

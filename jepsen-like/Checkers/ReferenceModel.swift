@@ -1,6 +1,6 @@
 /// What the register machine is meant to do, written a second time and as plainly as possible.
 ///
-/// Owns: registers, lists and sessions as of one index. Must never: share code with the machine it judges.
+/// It holds registers, lists and sessions as of one index, and must share no code with the machine that it checks.
 public struct ReferenceModel: Sendable {
     struct Session {
         var client: UInt32

@@ -1,7 +1,6 @@
 /// Linearizability of all registers of a history, each by itself (locality: Herlihy and Wing 1990).
 ///
-/// Owns: the translation of operations into steps of one register, and the words of a counter-example.
-/// Must never: look at indexes or anything else a node says about order.
+/// The check ignores log indexes and anything else that a node says about order.
 public enum RegisterChecker {
     public struct Options: Sendable {
         /// Value of a register that was never written.

@@ -7,7 +7,7 @@
 /// nothing may be placed as soon as its result fits; and a configuration that has, for the same value, spent more open
 /// operations than another can do nothing that the other cannot.
 ///
-/// Owns: the sweep over one register. Must never: call something valid that it did not finish.
+/// An unfinished check never reports a history as linearizable.
 
 struct RegisterStep {
     enum Kind: UInt8 { case write, swap, mismatch, read, openWrite, openSwap }

@@ -1,8 +1,8 @@
 /// What one client may rely on, whichever nodes it talks to: monotonic reads and writes, reading its own writes, writes
 /// that follow its reads (Terry et al. 1994).
 ///
-/// Owns: one index per client. Stale reads promise none of it and are left out, unless the client asked for them to be
-/// monotonic by staying on one run of one node, which is not for this checker to know.
+/// The checker tracks one index per client. Stale reads promise none of this and are left out. A client can make them
+/// monotonic by staying on one run of one node, but the checker cannot know that it did.
 public enum SessionChecker {
     public static func check(_ history: History) -> Verdict {
         var verdict = Verdict()

@@ -1,6 +1,6 @@
 /// Stale reads against the age they report: whatever was acknowledged longer ago than that must be in them.
 ///
-/// Owns: the comparison in real time of the run. Must never: run where ages are not promised.
+/// The comparison uses the real time of the run. Use this checker only where ages are promised.
 public enum StalenessChecker {
     /// - Parameter slackNanoseconds: what clocks may drift and a message may be under way beyond the reported age.
     public static func check(_ history: History, slackNanoseconds: UInt64) -> Verdict {

@@ -1,6 +1,6 @@
 /// What a checker found.
 ///
-/// Owns: violations and honest doubts. "Not decided" is not a pass: whoever runs checkers counts it.
+/// "Not decided" is not a pass: whoever runs the checkers has to count it.
 public struct Verdict: Sendable, CustomStringConvertible {
     /// What does not hold, with key, operations, times and indexes; at most `violationsMax`.
     public private(set) var violations: [String] = []

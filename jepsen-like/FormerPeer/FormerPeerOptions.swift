@@ -1,6 +1,6 @@
 /// How a node is started.
 ///
-/// Owns: the defaults, which are those of v0.6.3. Must never: check more than the original does.
+/// The defaults are those of v0.6.3, and nothing is checked that the original does not check.
 
 public struct FormerPeerOptions: Sendable {
     public var host = "127.0.0.1"

@@ -1,6 +1,6 @@
 /// What can go wrong with a node's peers, on demand.
 ///
-/// Owns: the faults and their names. Must never: be part of what v0.6.3 does by itself.
+/// These faults are injected by tests; they are not part of the behaviour of v0.6.3.
 import JSON
 
 /// Applies to `/api/v1/sync/…`, that is to what other nodes ask; clients are served as ever.

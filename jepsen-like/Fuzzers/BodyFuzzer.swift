@@ -4,11 +4,11 @@ import JSON
 import Operations
 import StateMachine
 
-/// Requests to every route: bodies with wrong types, missing and doubled members, depths and lengths around the limits, cut
-/// JSON, wrong content types, queries and headers of all kinds.
+/// Requests to every route: bodies with wrong types, missing and doubled members, depths and lengths around the limits,
+/// cut JSON, wrong content types, queries and headers of all kinds.
 ///
-/// Owns: the requests, and what an answer must be: a status that the contract knows, never 500; and when it is a refusal,
-/// nothing changed. Must never: send what the HTTP library refuses before a handler runs.
+/// Every answer must have a status that the contract knows, never 500, and a refusal must change nothing. Requests that
+/// the HTTP library would refuse before a handler runs are not sent.
 public struct BodyFuzzer: Fuzzer {
     private let service: FuzzStore
     private let api: MemoryAPI

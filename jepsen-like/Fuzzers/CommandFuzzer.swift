@@ -4,8 +4,8 @@ import StoreSimulation
 
 /// Bytes of commands and outcomes: cut, turned, spliced, or made up.
 ///
-/// Owns: the mutations. A decoder must refuse with an error or give back a value whose bytes are exactly those it read:
-/// anything else could make two nodes read one entry differently. Must never: keep a decoder's allocation small for it.
+/// A decoder must either throw or return a value that encodes to exactly the bytes it read; otherwise two nodes could
+/// read one entry differently. The fuzzer does nothing to keep a decoder's allocations small.
 public struct CommandFuzzer: Fuzzer {
     private var workload: StoreWorkload
     private var known: [[UInt8]] = []

@@ -1,6 +1,6 @@
 /// The routes of the contract with what they take, roughly: near enough to get past the first check most of the time.
 ///
-/// Owns: the table. Must never: be taken for the contract.
+/// Do not take this table for the contract.
 struct FuzzRoute: Sendable {
     indirect enum Kind: Sendable {
         case text, plain, id, ids, texts, number, object

@@ -5,7 +5,7 @@ import Synchronization
 
 /// A cluster of one without consensus: commands are applied at once to a real store in a directory of its own.
 ///
-/// Owns: the store and its log index. Must never: answer in the store's place.
+/// Every answer comes from that store.
 public final class FuzzStore: MemoryService {
     public let store: MemoryStore
     private let directory: String

@@ -1,7 +1,6 @@
 /// Hostile input by the million, the same for the same seed.
 ///
-/// Owns: the loop, and how an input is named. Must never: draw from anything but its seed and number, so that one failing
-/// input can be made again by itself.
+/// An input depends only on the seed and its number, so that a failing one can be reproduced alone.
 
 /// Makes inputs and judges what became of them.
 public protocol Fuzzer {

@@ -1,7 +1,5 @@
-/// Texts that break things: syntax of full-text search, JSON and SQL, invisible and astral characters, blanks of every kind,
-/// lengths around the limits.
-///
-/// Owns: the pieces. Must never: know what they are fed to.
+/// Texts that break things: syntax of full-text search, JSON and SQL, invisible and astral characters, blanks of every
+/// kind, lengths around the limits.
 enum HostileText {
     private static let pieces = [
         "raft", "lantern", "empty", "AND", "or", "NOT", "NEAR(", "\"", "*", "^", "{", "}", "(", ")", ":", "|", "+", "-",

@@ -2,7 +2,7 @@ import StateMachine
 
 /// Free text into every full-text query there is: whatever is asked, SQLite must be able to answer.
 ///
-/// Owns: the texts and the rows they are asked of. Must never: take an error for an answer.
+/// An error does not count as an answer.
 public struct QueryFuzzer: Fuzzer {
     private let service: FuzzStore
 

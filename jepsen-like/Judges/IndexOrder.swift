@@ -5,8 +5,7 @@
 /// sort, whatever was open, so it works where a search gives up. It rests on what nodes say, so it stands beside
 /// `RegisterJudge` and never replaces it: if only this one objects, the server reports wrong indexes.
 ///
-/// Owns: the sort, the comparison with real time, and the verdict. Must never: call a history invalid because of a
-/// change whose end is unknown; see `UnknownChanges`.
+/// A change of unknown outcome never makes a history invalid; see `UnknownChanges`.
 import JSON
 
 public enum IndexOrderJudge {

@@ -1,6 +1,6 @@
 /// What one judge says of a run.
 ///
-/// Owns: the three words. "Unknown" is never a pass, and a judge that had nothing to look at says unknown, not valid.
+/// "Unknown" is never a pass, and a judge that had nothing to look at says unknown, not valid.
 import Checkers
 import JSON
 

@@ -1,7 +1,7 @@
 /// Consensus values as words, under any renaming of the nodes: what the exhaustive check tells states apart by.
 ///
-/// Owns: one word sequence per value, the same for equal values and different for different ones. Must never: leave out
-/// what the next step could depend on, or let the order of a list that is really a set show.
+/// Two values have the same encoding exactly when they are equal. It must include everything that the next step could
+/// depend on, and hide the order of any list that is really a set.
 import RaftCore
 
 public struct ExplorationEncoder {

@@ -1,6 +1,6 @@
 /// The shortest way to a state, told event by event.
 ///
-/// Owns: finding it again: a state's number leads to its parent's, and expanding each parent once more shows the event.
+/// A state's number leads to its parent's, and expanding each parent again shows the event.
 
 import RaftCore
 

@@ -1,8 +1,8 @@
 /// What an exploration remembers of the past, as TLA+ specifications do with history variables: part of the state, as
 /// small as the promises allow.
 ///
-/// Owns: the promises that only show over time: who led which term, what was committed, who was promised which vote,
-/// what a read must at least see. Must never: hold what the present state shows anyway.
+/// It records who led which term, what was committed, who was promised which vote, and what a read must at least see.
+/// It leaves out what the present state shows anyway.
 
 import RaftCore
 

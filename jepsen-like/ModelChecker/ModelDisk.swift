@@ -1,6 +1,6 @@
 /// What one node has on its disk, and the writes still under way to it.
 ///
-/// Owns: the literal meaning of `PersistRequest`. Must never: repair a wrong request; it is reported instead.
+/// A `PersistRequest` is carried out literally. A wrong one is reported, not repaired.
 
 import RaftCore
 

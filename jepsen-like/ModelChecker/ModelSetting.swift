@@ -1,6 +1,6 @@
 /// One bounded world to explore completely: who is there, what may happen, and how often.
 ///
-/// Owns: every bound, stated in one place. A bound cuts behaviour off; nothing else does.
+/// All bounds are stated here, and nothing else limits the behaviour that is explored.
 
 import RaftCore
 

@@ -1,6 +1,6 @@
 /// Everything an exploration meets is kept once and goes by its number from then on.
 ///
-/// Owns: log entries and messages by number. Must never: give one value two numbers.
+/// Each log entry and each message has exactly one number.
 
 import RaftCore
 

@@ -1,6 +1,6 @@
 /// The states seen so far by name, each with the number of the state it was first reached from.
 ///
-/// Owns: numbering, in order of discovery. An open-addressed table of numbers over flat arrays: 28 bytes a state.
+/// States are numbered in order of discovery. The table is open-addressed over flat arrays and takes 28 bytes a state.
 
 struct VisitedSet {
     private(set) var keys: ContiguousArray<StateKey> = []

@@ -1,6 +1,6 @@
 /// The page over several runs: one row each, and how recovery and unknown answers developed.
 ///
-/// Owns: the table and its order. Must never: work out figures that the caller did not give.
+/// It shows only figures that the caller supplies.
 import JSON
 import Judges
 

@@ -1,7 +1,6 @@
 /// The report of one run: a single HTML page that needs no network and no other file.
 ///
-/// Owns: which parts the page has, and their order. Must never: read or write anything, or judge; it shows what the
-/// judges said.
+/// This code does no I/O and judges nothing; it shows what the judges said.
 import JSON
 import Judges
 

@@ -3,7 +3,7 @@ import Raft
 /// Incoming snapshots of the machines that live in memory: durable in steps, as on a disk, so that a transfer goes on
 /// behind what an earlier one, or an earlier process, made durable.
 ///
-/// Owns: what is durable and what is only written. Must never: give back a byte that a power cut would have taken.
+/// It never returns a byte that a power cut would have taken.
 public final class IncomingShelf: @unchecked Sendable {
     // Sendable: used on the thread that runs virtual time only.
     private struct Arrival {

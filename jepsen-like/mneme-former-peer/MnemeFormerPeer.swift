@@ -1,6 +1,6 @@
 /// The command `mneme-former-peer`: one node of the model as a process.
 ///
-/// Owns: its flags, which are those of `serve` in v0.6.3 as far as the model knows them. Must never: know the protocol.
+/// Its flags are those of `serve` in v0.6.3, as far as the model supports them.
 import ArgumentParser
 import FormerPeer
 

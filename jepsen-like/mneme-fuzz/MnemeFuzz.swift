@@ -1,6 +1,6 @@
 /// `mneme-fuzz`: hostile input by the million.
 ///
-/// Owns: its flags and the report. A crash ends the process; the last input begun is named on standard error then.
+/// If an input crashes the process, that input is named on standard error.
 import ArgumentParser
 import Foundation
 import Fuzzers

@@ -1,7 +1,7 @@
 /// Bugs of the nodes that clients can see, and where to look for each.
 ///
-/// Owns: the choice of workload and faults: the situation in which the bug shows soonest. The run knows nothing of the
-/// mutant, so that the same run without it must pass.
+/// Each has the workload and faults under which it shows soonest. The run knows nothing of the mutant, so the same run
+/// without it must pass.
 
 struct BlackBoxMutant {
     var label: String

@@ -1,6 +1,4 @@
 /// `mneme-jepsen chaos`, `matrix` and `power`: many runs at once.
-///
-/// Owns: which runs.
 import ArgumentParser
 import ClusterTools
 import Harness

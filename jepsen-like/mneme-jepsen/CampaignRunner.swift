@@ -1,6 +1,6 @@
 /// Runs cell after cell and prints a line for each.
 ///
-/// Owns: the table on the terminal and its Markdown.
+/// The table is also available as Markdown.
 import ArgumentParser
 import ClusterTools
 import Foundation

@@ -1,6 +1,4 @@
 /// `mneme-jepsen cases`: S1 to S24, one after the other.
-///
-/// Owns: which cases, and how they are told.
 import ArgumentParser
 import ClusterTools
 import Harness

@@ -1,6 +1,6 @@
 /// `mneme-jepsen check`: judges a history that is in a file.
 ///
-/// Owns: the choice of judges for histories that do not say what they are.
+/// It chooses the judges for a history that does not say what it is.
 import ArgumentParser
 import ClusterTools
 import Foundation

@@ -1,6 +1,6 @@
 /// Flags that every command with a cluster has.
 ///
-/// Owns: finding the executable under test and the preload libraries, and the directory of results.
+/// They locate the executable under test, the preload libraries and the directory of results.
 import ArgumentParser
 import ClusterTools
 import Foundation

@@ -1,6 +1,6 @@
 /// `mneme-jepsen`: breaks real clusters and judges what their clients saw.
 ///
-/// Owns: the command line. Must never: hold knowledge of databases, faults or judges.
+/// This is only the command line; knowledge of databases, faults and judges belongs elsewhere.
 import ArgumentParser
 import ClusterTools
 import Harness

@@ -1,6 +1,6 @@
 /// `mneme-jepsen mutants`: nodes with a bug on purpose, which the harness has to find from outside.
 ///
-/// Owns: attempts and their time. An attempt is as many runs as fit its time; it counts as caught when one of them is red.
+/// An attempt is as many runs as fit into its time. The mutant counts as caught when one of them fails.
 import ArgumentParser
 import ClusterTools
 import Harness

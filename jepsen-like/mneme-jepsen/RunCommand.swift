@@ -1,6 +1,4 @@
 /// `mneme-jepsen run`: one workload under some faults.
-///
-/// Owns: its flags and what is printed.
 import ArgumentParser
 import ClusterTools
 import Harness

@@ -1,6 +1,4 @@
 /// Runs with a person in front of them: signals end a run in order, and the end is told in words.
-///
-/// Owns: the lines on the terminal.
 import ArgumentParser
 import ClusterTools
 import Foundation

@@ -1,6 +1,6 @@
 /// `mneme-jepsen sabotage`: the harness is made wrong in twelve ways, and each has to show.
 ///
-/// Owns: the runs in which each way would show if anything did.
+/// Each sabotage gets the run in which it is most likely to show.
 import ArgumentParser
 import ClusterTools
 import Harness

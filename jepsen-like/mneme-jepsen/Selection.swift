@@ -1,6 +1,6 @@
 /// What `--only` and its like name.
 ///
-/// Owns: the refusal of a name that does not exist, and of no name at all: a run of nothing would pass.
+/// An unknown name is refused. So is an empty selection, because a run of nothing would pass.
 import ArgumentParser
 
 enum Selection {

@@ -1,7 +1,7 @@
 /// Says which run it was when the process dies in the middle of one.
 ///
-/// Owns: what the handler needs, prepared before it can be needed. Must never: allocate or lock in the handler; the run
-/// has one thread, so what it reads stands still.
+/// The handler must not allocate or lock, so what it needs is prepared beforehand. The run has one thread, so nothing
+/// changes while the handler reads it.
 import Foundation
 import Simulator
 

@@ -1,4 +1,4 @@
-/// `mneme-sim`: whole nodes on virtual time, one seed per run. Owns nothing but its flags.
+/// `mneme-sim`: whole nodes on virtual time, one seed per run.
 import ArgumentParser
 import Simulator
 

@@ -1,6 +1,6 @@
 /// Per mutant: where it is looked for, for how long, and which broken promises count as having found it.
 ///
-/// Owns: the table. Must never: accept a failure that does not name what the mutant breaks.
+/// A failure counts only if it names what the mutant breaks.
 #if MUTANTS
 import ModelChecker
 import RaftCore

@@ -1,6 +1,6 @@
 /// What kinds of runs the mutants meet: drawn plans, some of them narrowed to where a class of bugs lives.
 ///
-/// Owns: the narrowing. Must never: depend on the mutant's number, so that the control runs exactly the same plans.
+/// A recipe must not depend on the mutant's number, so that the control runs exactly the same plans.
 #if MUTANTS
 import Raft
 import Simulator

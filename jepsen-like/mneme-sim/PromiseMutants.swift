@@ -1,6 +1,6 @@
 /// Bugs of the store that break a promise to somebody, and whether the judge of promises notices each.
 ///
-/// Owns: which promise each of them breaks. Must never: take another broken promise for it.
+/// A bug counts as found only if the judge reports the particular promise that it breaks.
 #if MUTANTS
 import StateMachine
 import StoreSimulation

@@ -1,4 +1,4 @@
-/// Promises to people, under wrong clocks. Owns its flags and the sum.
+/// Promises to people, under wrong clocks.
 import ArgumentParser
 import StateMachine
 import StoreSimulation

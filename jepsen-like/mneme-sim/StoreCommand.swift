@@ -1,4 +1,4 @@
-/// Whole clusters over the real SQLite store on simulated disks. Owns its flags and the sum.
+/// Whole clusters over the real SQLite store on simulated disks.
 import ArgumentParser
 import StoreSimulation
 

@@ -1,7 +1,6 @@
 /// Real Mneme nodes beside nodes of v0.6.3 that know them, on free ports.
 ///
-/// Owns: the nodes' lives and the questions that tests put to both kinds. Must never: judge Mneme by what Mneme says of its
-/// peers; what the peers hold is asked of them.
+/// Tests ask the peers themselves what they hold, and never rely on what Mneme says about them.
 import Client
 import ClusterTools
 import FormerPeer

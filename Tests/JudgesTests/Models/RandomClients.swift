@@ -1,8 +1,8 @@
 /// Clients of a pretend system, to make histories with known verdicts.
 ///
-/// Owns: the concurrency. Each operation takes effect at one moment between its ends; some are refused, and of some the
-/// end is never known: they take effect at any later time, or never, and their worker goes on under a new number. Must
-/// never: know what the operations mean.
+/// Each operation takes effect at one moment between its start and its end. Some are refused. The outcome of others is
+/// never known: they take effect at any later time, or never, and their worker goes on under a new number. The clients
+/// do not know what the operations mean.
 import JSON
 import Judges
 

@@ -1,6 +1,6 @@
 /// Plays a dialogue: carries out commands on a `TestCluster` and tells what came of them.
 ///
-/// Owns: the trace. Must never: let anything happen that no command asked for.
+/// Nothing happens unless a command asks for it.
 
 @testable import RaftCore
 

@@ -6,7 +6,7 @@
 ///     ----
 ///     what the two commands printed
 ///
-/// A blank line ends a block. Owns: the form of the file. Must never: know a command.
+/// A blank line ends a block. A blank line ends a block. This code knows the file format, but not the commands.
 
 import Foundation
 

@@ -1,8 +1,7 @@
-/// A simulated cluster over the list machine, with the record of what was acknowledged, for tests that place each fault by
-/// hand.
+/// A simulated cluster over the list machine, with the record of what was acknowledged, for tests that place each fault
+/// by hand.
 ///
-/// Owns: the record and its judgement. Must never: hide a failure; a node that stops itself is a finding unless the test
-/// asked for the fault that explains it.
+/// A node that stops itself is reported as a failure, unless a requested fault explains it.
 
 import Raft
 import Simulator

@@ -1,7 +1,7 @@
 /// A service without a cluster: commands are applied at once to a real store in a temporary directory, so that contract
 /// tests see real answers.
 ///
-/// Owns: the store, the log index, and the faults a test asks for. Must never: answer instead of the store.
+/// A test can inject faults, but the service never makes up an answer for the store.
 import Foundation
 import JSON
 import StateMachine

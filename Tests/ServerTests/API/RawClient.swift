@@ -1,6 +1,6 @@
 /// A client of bytes: writes what it is told, reads answers until it has enough or the peer closes.
 ///
-/// Owns: one socket per exchange, with a deadline on every read and write. Must never: repair what it is given to send.
+/// Each exchange has its own socket, with a deadline on every read and write. Malformed input is sent as it is.
 import Foundation
 
 #if canImport(Glibc)

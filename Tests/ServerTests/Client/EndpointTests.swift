@@ -1,6 +1,4 @@
 /// The text forms of endpoints.
-///
-/// Must never: touch the network.
 import Client
 import Testing
 

@@ -1,6 +1,6 @@
 /// One connection against a scripted node.
 ///
-/// Must never: wait for a time instead of an event; timeouts are what is tested.
+/// These tests are about timeouts, so they wait for events and never for a fixed time.
 import NIOCore
 import NIOPosix
 import Testing

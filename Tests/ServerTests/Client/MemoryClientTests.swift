@@ -1,6 +1,4 @@
 /// Fail-over, retries and typed answers of the client against scripted nodes.
-///
-/// Must never: need a real server.
 import Client
 import Synchronization
 import Testing

@@ -1,6 +1,4 @@
 /// Framing of HTTP/1.1 responses, byte for byte and however the bytes are cut.
-///
-/// Must never: open a socket.
 import NIOCore
 import Testing
 

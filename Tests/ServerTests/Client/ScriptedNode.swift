@@ -1,6 +1,6 @@
 /// A node made of a closure, on a real socket: what clients are tested against when the answer must be exact.
 ///
-/// Owns: its listener and threads. Must never: answer what the test did not tell it to.
+/// It gives only the answers that the test scripted.
 import Client
 import Foundation
 import Synchronization

@@ -1,6 +1,6 @@
 /// The verification behind demo and drills, against nodes that were made to lie.
 ///
-/// Must never: let a broken promise pass.
+/// It has to notice every broken promise.
 import Client
 import ClusterTools
 import Testing

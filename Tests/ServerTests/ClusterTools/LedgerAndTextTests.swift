@@ -1,6 +1,4 @@
 /// The ledger, the source of texts, and everything that prints.
-///
-/// Must never: need a server.
 import Client
 import Foundation
 import JSON

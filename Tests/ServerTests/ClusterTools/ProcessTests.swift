@@ -1,6 +1,6 @@
-/// Children, ports and directories.
+/// Tests of child processes, ports and directories.
 ///
-/// Must never: leave a process or a directory behind.
+/// They must leave no process or directory behind.
 import Foundation
 import Testing
 

@@ -1,6 +1,6 @@
 /// Three scripted nodes that agree on a set of rows, for tests that then make one of them disagree.
 ///
-/// Owns: the rows and the status of each node. Must never: repair anything by itself.
+/// The nodes never repair a difference by themselves.
 import Client
 import Foundation
 import JSON

@@ -1,6 +1,6 @@
 /// Signals of a process that traps them more than once.
 ///
-/// Must never: send a signal that nobody listens for, or two to one body: either would end the test process.
+/// Never send a signal that nobody listens for, or two to one body: either would end the test process.
 import Foundation
 import Testing
 

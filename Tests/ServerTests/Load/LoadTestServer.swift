@@ -1,6 +1,6 @@
 /// A server that answers every request as it is told, by the number of the request.
 ///
-/// Owns: just enough HTTP to cut requests apart. Must never: be used where the real server could be.
+/// It knows just enough HTTP to tell requests apart. Use the real server instead wherever possible.
 import NIOCore
 import NIOPosix
 import Synchronization

@@ -1,7 +1,7 @@
 /// A node as `MembershipService` sees it, without one: a configuration that tests set, answers that tests queue, and a
 /// clock that moves with every pause.
 ///
-/// Owns: the script. Must never: wait in real time.
+/// It never waits in real time.
 import Raft
 import Synchronization
 

@@ -1,7 +1,7 @@
 /// Two nodes of one pretended store that can be told to forget, to keep what was deleted, or to say nothing: what the
 /// freshness run has to notice.
 ///
-/// Owns: just enough of the routes for the run. Must never: misbehave in any way but the one it was told.
+/// They serve only the routes that the run needs, and misbehave only as they are told.
 import Client
 import Foundation
 import JSON

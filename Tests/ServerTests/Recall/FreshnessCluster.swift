@@ -1,7 +1,6 @@
 /// Three whole nodes in this process, on loopback, that embed by a rule instead of a model.
 ///
-/// Owns: their directories, and that every node has ended before a test does. Must never: need a file that a fresh checkout
-/// does not have.
+/// Every node ends before the test does. The nodes need no file that a fresh checkout lacks.
 import Client
 import ClusterTools
 import Foundation

@@ -1,7 +1,7 @@
 /// What the webhook tests share: a receiver that answers as it is told, a clock that stands, and a bell for waiting on
 /// events.
 ///
-/// Owns: the deadline of every wait. Must never: wait for time instead of an event.
+/// Every wait is for an event and has a deadline.
 import Logging
 import NIOCore
 import Raft

@@ -5,7 +5,7 @@
 ///     ann-bench index VECTORS DIMENSION COUNT QUERIES [LINKS CONSTRUCTION-BREADTH]
 ///     ann-bench time-embedding MODEL-DIRECTORY
 ///
-/// Owns: the choice of what to do. Must never: be part of the product.
+/// It is not part of the product.
 import Foundation
 
 @main

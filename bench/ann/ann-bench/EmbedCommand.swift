@@ -1,8 +1,8 @@
 /// Embeds the lines of a file with the product's embedder: little-endian single precision, one vector after another.
 ///
 /// It goes on where an earlier run ended, be it complete with fewer texts or broken off: what is there is kept if its
-/// first and its last vector are, bit for bit, what their texts give now.
-/// Owns: the output, which gets its name when it is complete. Must never: mix vectors of two models or of two texts.
+/// first and its last vector are, bit for bit, what their texts give now. This keeps vectors of different models or
+/// texts from being mixed. The output gets its final name when it is complete.
 import Embedding
 import Foundation
 

@@ -9,8 +9,8 @@
 ///     save FILE / load FILE               -> saved SECONDS / loaded SECONDS
 ///     mixed COUNT                         -> see `MixedLoad`
 ///
-/// The first vectors of the file are put into the index, the ones after them are the queries.
-/// Owns: the index and its vectors. Must never: print anything but answers.
+/// The first vectors of the file are put into the index, the ones after them are the queries. The command must print
+/// nothing but answers.
 import Foundation
 import VectorIndex
 

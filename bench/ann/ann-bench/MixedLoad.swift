@@ -2,8 +2,7 @@
 ///
 ///     mixed ALONE-P50 ALONE-P99 MIXED-P50 MIXED-P99 COUNT      (microseconds)
 ///
-/// Owns: the threads, which have ended when it returns. Must never: append faster than its pace, which would measure
-/// nothing but a full machine.
+/// The threads have ended when it returns. Appends are paced; otherwise it would only measure an overloaded machine.
 import Dispatch
 import VectorIndex
 

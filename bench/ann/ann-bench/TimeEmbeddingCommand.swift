@@ -3,8 +3,8 @@
 ///
 ///     ["TEXT", ...]   ->   {"kernels": "AVX2", "milliseconds": [...], "vectors": [[...], ...]}
 ///
-/// The texts of a line are embedded one by one, in one thread; a time is that of the processor for one text.
-/// Owns: the embedder. Must never: print anything but answers, or read and write between two texts of a line.
+/// The texts of a line are embedded one by one, in one thread; a time is that of the processor for one text. The
+/// command must print nothing but answers, and do no I/O between two texts of a line.
 import Embedding
 import Foundation
 

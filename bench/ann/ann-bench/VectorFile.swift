@@ -1,6 +1,6 @@
 /// A mapped file of little-endian single-precision vectors.
 ///
-/// Owns: the mapping. Must never: write.
+/// The mapping is read-only.
 import Foundation
 
 struct VectorFile {

@@ -1,6 +1,7 @@
 /// Work that nobody waits for: answers under way, deliveries that outlive their request, the catch-up loop.
 ///
-/// Owns: every task of a node, so that stopping one loses what a dying process loses. Must never: start work after that.
+/// Every task of a node runs here, so that a stopped node loses what a dying process would. No work starts after the
+/// stop.
 import Synchronization
 
 final class Errands: Sendable {

@@ -1,6 +1,6 @@
 /// One HTTP request of the node to somebody else, over a connection of its own.
 ///
-/// Owns: the deadline, and the connection until it is over. Must never: repeat a request, or mind what headers hold.
+/// The request has a deadline and is never repeated. The contents of its headers are not checked.
 import NIOCore
 import NIOHTTP1
 import NIOPosix

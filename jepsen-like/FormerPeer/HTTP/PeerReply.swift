@@ -1,6 +1,4 @@
-/// What an HTTP request was answered.
-///
-/// Owns: the bodies that many routes share. Must never: decide when to use them.
+/// An HTTP reply, and the bodies that many routes share.
 import JSON
 
 public struct PeerHeader: Hashable, Sendable {

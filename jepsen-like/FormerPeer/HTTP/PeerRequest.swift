@@ -1,6 +1,6 @@
 /// One request to the node, and how its parts are read.
 ///
-/// Owns: percent-decoding, and the plain-text refusals of the original's framework. Must never: know a route.
+/// This includes percent-decoding and the plain-text refusals of the original's web framework.
 import JSON
 
 struct PeerRequest: Sendable {

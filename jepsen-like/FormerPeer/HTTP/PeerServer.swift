@@ -1,6 +1,4 @@
 /// The listener: whole requests in, one reply each.
-///
-/// Owns: its port and the connections it accepted. Must never: answer for the node.
 import NIOCore
 import NIOHTTP1
 import NIOPosix

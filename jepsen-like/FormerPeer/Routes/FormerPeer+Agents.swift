@@ -1,6 +1,6 @@
 /// Writes that end as ordinary memories: registrations and messages.
 ///
-/// Owns: `POST /agents` and `POST /notify`. Must never: give them another way to peers than that of memories.
+/// The routes are `POST /agents` and `POST /notify`. Their writes reach peers the same way as any other memory.
 import JSON
 
 #if canImport(Glibc)

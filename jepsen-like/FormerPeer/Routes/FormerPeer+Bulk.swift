@@ -1,6 +1,6 @@
-/// Many memories in one request.
+/// `POST /memories/bulk` stores many memories in one request.
 ///
-/// Owns: `POST /memories/bulk`. Must never: answer anything but 200 because of peers.
+/// A failure of peers never changes its status from 200.
 import JSON
 
 extension FormerPeer {

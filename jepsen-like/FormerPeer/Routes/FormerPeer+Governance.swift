@@ -1,7 +1,6 @@
-/// Writes that need somebody's consent, and the consent.
+/// The approval check before a governed write, and the routes under `/pending`.
 ///
-/// Owns: the check before a governed write, and the routes under `/pending`. Must never: count votes of other nodes; v0.6.3
-/// does not send them.
+/// Votes on other nodes are not counted, because v0.6.3 does not send them.
 import JSON
 
 /// A write that a namespace may have a say in.

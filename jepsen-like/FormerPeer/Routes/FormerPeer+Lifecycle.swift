@@ -1,6 +1,6 @@
 /// Links, archive, restore and consolidation.
 ///
-/// Owns: these routes. Must never: tell peers that a link was removed; v0.6.3 keeps that to itself.
+/// As in v0.6.3, peers are not told when a link is removed.
 import JSON
 
 extension FormerPeer {

@@ -1,6 +1,6 @@
 /// Clients' reads and writes of single memories.
 ///
-/// Owns: the routes under `/memories`, but for bulk writes. Must never: take back a local write because peers were silent.
+/// A local write is never taken back because peers were silent.
 import JSON
 
 extension FormerPeer {

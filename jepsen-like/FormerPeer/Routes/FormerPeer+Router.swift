@@ -1,6 +1,6 @@
 /// Leads a request to its handler.
 ///
-/// Owns: the paths, the API key, and the faults that stand before the sync routes. Must never: touch a row.
+/// It also checks the API key and applies injected faults before the sync routes.
 import JSON
 
 extension FormerPeer {

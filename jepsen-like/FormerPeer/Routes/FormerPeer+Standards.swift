@@ -1,6 +1,6 @@
 /// The standards of namespaces, as clients set and read them.
 ///
-/// Owns: the routes under `/namespaces`. Must never: check whether the caller may.
+/// These routes, under `/namespaces`, deliberately do not check the caller's permission.
 import JSON
 
 extension FormerPeer {

@@ -1,6 +1,6 @@
 /// What tests and the harness ask of a node in another process. No part of v0.6.3.
 ///
-/// Owns: the routes under `/_test`. Must never: do anything that the functions of `FormerPeer` cannot.
+/// The routes are under `/_test` and offer only what the functions of `FormerPeer` can do.
 import JSON
 
 extension FormerPeer {

@@ -1,6 +1,6 @@
 /// Who may do what in a namespace, as its standard's metadata has it.
 ///
-/// Owns: the form of a policy, and its defaults. Must never: be asked about anything but creates, deletes and promotions.
+/// A policy applies only to creates, deletes and promotions.
 import JSON
 
 struct GovernancePolicy {

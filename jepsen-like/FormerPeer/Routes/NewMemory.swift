@@ -1,6 +1,6 @@
 /// What a client sends to have something remembered.
 ///
-/// Owns: the defaults and checks of a create. Must never: decide about identity or permission.
+/// Defaults and validation are here; identity and permission are decided elsewhere.
 import JSON
 
 struct NewMemory {

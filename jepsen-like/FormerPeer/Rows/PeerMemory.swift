@@ -1,7 +1,6 @@
 /// A memory as v0.6.3 keeps it and sends it.
 ///
-/// Owns: the fifteen fields and their JSON. Must never: normalise anything: times, titles and namespaces are texts that
-/// stay as they came.
+/// None of its fifteen fields is normalised: times, titles and namespaces stay the texts that they came as.
 import JSON
 
 public enum PeerTier: String, Hashable, Sendable, Comparable {

@@ -1,6 +1,4 @@
 /// Links, pending actions, decisions and namespace standards as v0.6.3 keeps and sends them.
-///
-/// Owns: their fields and their JSON. Must never: know how they are merged.
 import JSON
 
 public struct PeerLink: Hashable, Sendable {

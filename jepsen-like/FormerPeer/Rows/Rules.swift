@@ -1,6 +1,6 @@
 /// What v0.6.3 lets into its tables.
 ///
-/// Owns: limits, character sets and the words that refuse. Must never: change a value; it is stored as it came.
+/// Values are checked against limits and character sets, but never changed.
 import JSON
 
 /// A value of the right type that breaks a rule.

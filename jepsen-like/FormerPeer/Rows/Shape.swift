@@ -1,6 +1,6 @@
 /// Reads typed fields out of JSON as strictly as the original's decoder does.
 ///
-/// Owns: which values fit which type, and the words of a refusal. Must never: judge what a value means; that is `Rules`.
+/// Only types are checked here; `Rules` checks the values.
 import JSON
 
 /// A document that is JSON, but not of the expected shape. One such element refuses a whole request.

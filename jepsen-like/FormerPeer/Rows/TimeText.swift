@@ -1,6 +1,6 @@
 /// Times as v0.6.3 writes them, and what it takes for one.
 ///
-/// Owns: the text form. Must never: be used to compare two times of rows: the original compares the texts.
+/// Do not use this to compare the times of rows: the original compares them as text.
 
 #if canImport(Glibc)
 import Glibc

@@ -1,6 +1,4 @@
-/// Ids that nobody else has.
-///
-/// Owns: their form. Must never: repeat one.
+/// Generates unique ids.
 
 enum Identifier {
     /// A random UUID (version 4) in lower case.

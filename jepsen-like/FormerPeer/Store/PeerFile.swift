@@ -1,6 +1,6 @@
 /// What a killed node comes back with: a file of rows as JSON lines, each standing for the last word on its key.
 ///
-/// Owns: the file. Must never: go on after a failed write: a test would blame the node for rows that the disk refused.
+/// The node must not go on after a failed write, or a test would blame it for rows that the disk refused.
 import Foundation
 import JSON
 

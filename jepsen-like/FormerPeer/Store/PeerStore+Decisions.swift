@@ -1,6 +1,6 @@
 /// Pending actions, their execution, and the standards of namespaces.
 ///
-/// Owns: what a decision does on this node. Must never: ask who decided; a receiver does not.
+/// A node that receives a decision does not ask who made it.
 import JSON
 
 extension PeerStore {

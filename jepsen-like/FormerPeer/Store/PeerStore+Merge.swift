@@ -1,6 +1,6 @@
 /// What becomes of two memories with one title: the merge of v0.6.3, with its faults.
 ///
-/// Owns: the rules field by field. Must never: be made better; tests need the faults.
+/// Do not improve these rules: tests need the faults.
 import JSON
 
 extension PeerStore {

@@ -1,6 +1,6 @@
 /// The tables of one node, and what every write to them keeps true.
 ///
-/// Owns: the rows, the wall clock that stamps them, and what goes away together. Must never: wait, or know of requests.
+/// The store stamps rows with the wall clock and removes dependent rows together. It never waits.
 import JSON
 
 /// What the original's database would refuse. Receivers count such an item as skipped; clients see a 500.

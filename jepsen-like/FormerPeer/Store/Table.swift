@@ -1,6 +1,6 @@
 /// Rows by key, in the order they were first written, with the keys that the file does not know yet.
 ///
-/// Owns: the identity of rows, which is that of bytes. Must never: fold texts together that Unicode calls equivalent.
+/// Keys are compared by bytes, so texts that Unicode calls equivalent stay distinct.
 import JSON
 
 /// One or more texts as a key.

@@ -1,6 +1,6 @@
 /// The ten kinds of news a node tells its peers.
 ///
-/// Owns: their bodies and keys. Must never: hold what a receiver would have to know but v0.6.3 does not send.
+/// They carry only what v0.6.3 sends, even where a receiver would need more.
 import JSON
 
 enum Broadcast: Sendable {

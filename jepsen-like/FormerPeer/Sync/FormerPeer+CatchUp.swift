@@ -1,6 +1,6 @@
 /// Asks peers for memories that never arrived.
 ///
-/// Owns: the only repair that v0.6.3 has. Must never: ask for more than one page a pass, or heal anything but memories.
+/// This is the only repair that v0.6.3 has. It fetches one page per pass and repairs nothing but memories.
 import JSON
 
 extension FormerPeer {

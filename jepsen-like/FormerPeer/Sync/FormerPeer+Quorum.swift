@@ -1,7 +1,6 @@
 /// Tells peers what was written here, and counts who heard it.
 ///
-/// Owns: attempts, counting, and the answer when too few heard. Must never: undo the local write, or remember a delivery
-/// that failed.
+/// The local write stays even if too few peers heard it, and failed deliveries are forgotten.
 import JSON
 
 /// How a broadcast ended for the client who waits for it.

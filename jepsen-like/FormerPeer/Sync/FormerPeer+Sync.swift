@@ -1,6 +1,6 @@
-/// What other nodes ask: to take rows, and to give them.
+/// The two sync routes, by which other nodes push and fetch rows.
 ///
-/// Owns: the two sync routes. Must never: ask who the caller is; v0.6.3 does not.
+/// As in v0.6.3, they do not ask who the caller is.
 import JSON
 
 extension FormerPeer {

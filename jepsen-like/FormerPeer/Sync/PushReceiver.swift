@@ -1,6 +1,6 @@
 /// Applies a push, item by item, each for itself.
 ///
-/// Owns: the order of kinds and what is counted. Must never: fail as a whole: the answer is 200 whatever was skipped.
+/// A push never fails as a whole: the answer is 200 whatever was skipped.
 import JSON
 
 struct PushReceiver {

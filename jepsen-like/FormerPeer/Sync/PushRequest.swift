@@ -1,6 +1,6 @@
 /// The body of `POST /api/v1/sync/push`.
 ///
-/// Owns: its fields and caps. Must never: look at single items; one that breaks a rule costs only itself.
+/// Only its fields and caps are checked here, so an item that breaks a rule does not fail the others.
 import JSON
 
 struct PushRequest {

@@ -1,6 +1,6 @@
 /// What the harness needs of a database to run and to judge it.
 ///
-/// Owns: the vocabulary between workloads and databases. Must never: say more of an outcome than the database did.
+/// An implementation must never claim more about an outcome than the database did.
 import Client
 import JSON
 

@@ -1,6 +1,6 @@
 /// Registers and sets over etcd's JSON gateway.
 ///
-/// Owns: the translation. Anything but a clear answer is unknown: etcd promises nothing else of its errors.
+/// Anything but a clear answer counts as unknown, because etcd promises no more about its errors.
 import Client
 import Foundation
 import JSON

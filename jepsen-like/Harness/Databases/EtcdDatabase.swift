@@ -1,8 +1,8 @@
 /// etcd, a database that this project did not write: what the harness is tested against.
 ///
 /// With its ordinary reads it must pass. With serializable ones, which its own documentation calls possibly stale
-/// ("Range ... serializable", etcd API reference), a partition must make the harness report stale reads.
-/// Owns: the command lines of Debian's `etcd` and the start-up of its cluster. Must never: change what is judged.
+/// ("Range ... serializable", etcd API reference), a partition must make the harness report stale reads. The cluster
+/// runs Debian's `etcd`, and nothing here changes what is judged.
 import Client
 import ClusterTools
 import Foundation

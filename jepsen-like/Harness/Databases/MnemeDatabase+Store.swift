@@ -1,6 +1,6 @@
 /// Registers and sets over Mneme's API, and the one place that says what its answers mean.
 ///
-/// Owns: that translation. Must never: call something failed that the node did not promise to leave undone.
+/// An operation counts as failed only if the node promised that it had no effect.
 import Client
 import JSON
 

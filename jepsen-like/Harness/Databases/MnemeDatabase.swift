@@ -1,6 +1,6 @@
 /// Mneme as the harness runs it: real `mneme serve` processes, known to each other through the fault proxy.
 ///
-/// Owns: ports, directories and command lines. Must never: talk to a node but through its public API.
+/// The harness talks to nodes only through their public API.
 import Client
 import ClusterTools
 import Foundation

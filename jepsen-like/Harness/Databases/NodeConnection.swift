@@ -1,7 +1,6 @@
 /// The HTTP connection of one client process to one node.
 ///
-/// Owns: exactly one attempt for each request: what it says is what happened. Must never: send anything twice; a
-/// harness that repeats a write by itself finds its own bugs.
+/// Each request is sent exactly once: a harness that silently repeated writes would find its own bugs.
 import Client
 import JSON
 import NIOCore

@@ -1,7 +1,7 @@
 /// What one client does to one thing through one store, from its first memory to its last change.
 ///
-/// Owns: the requests for every kind of change that stores tell each other, and what an answer says of it. Must never: go on
-/// with a thing after a change of unknown outcome, which may still be under way.
+/// It covers every kind of change that stores tell each other. It stops after a change of unknown outcome, which may
+/// still be under way.
 import Client
 import JSON
 import Judges

@@ -1,8 +1,8 @@
 /// A cluster beside other stores: a single Mneme node and two of v0.6.3, all of which tell each other what changed.
 ///
 /// Every second client uses registers of the cluster, which stay linearizable whatever the others do. The rest changes
-/// memories, links, requests, standards and names through all four stores.
-/// Owns: the wait until the stores hold the same, and its limit. Must never: judge a store before it had that time.
+/// memories, links, requests, standards and names through all four stores. The stores get a limited time to converge,
+/// and none is judged before it has had that time.
 import Client
 import JSON
 import Judges

@@ -1,7 +1,7 @@
 /// What a store holds, as the facts that the judge of a mesh compares.
 ///
-/// Owns: reading both kinds of store, and the one text for each fact. Must never: leave out a row of the mesh's own
-/// namespaces: what nobody made is a finding.
+/// Both kinds of store yield the same text for a fact. Every row of the mesh's namespaces is included, because a row
+/// that nobody made is a finding.
 import Client
 import JSON
 import Judges

@@ -1,7 +1,6 @@
 /// Writes of the harness's own, where a fault needs a log that grows faster than clients make it.
 ///
-/// Owns: a few registers that no client uses, and content that does not compress. Must never: write on when nobody waits
-/// for it.
+/// They put incompressible content into a few registers that no client uses, and stop when nobody waits for them.
 import Client
 import JSON
 

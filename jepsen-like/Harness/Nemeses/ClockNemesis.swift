@@ -1,7 +1,7 @@
 /// Wall clocks that jump, drift and go back, once or many times a second; some by hours to years.
 ///
-/// Owns: the settings. Only the time of day is changed: leases and elections go by a clock that cannot be set on a
-/// real machine either. Evidence is that the node read the wrong time.
+/// Only the time of day is changed: leases and elections use a clock that cannot be set on a real machine either. The
+/// evidence is that the node read the wrong time.
 import JSON
 import ShimState
 

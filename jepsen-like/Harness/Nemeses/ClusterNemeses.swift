@@ -1,6 +1,6 @@
 /// What operators do while the cluster runs: leadership handed over, members replaced.
 ///
-/// Owns: both changes, through the public API. Must never: leave a node that the cluster let go under its old number.
+/// Both go through the public API. A node that the cluster removed must not stay under its old number.
 import Client
 import JSON
 

@@ -1,8 +1,7 @@
 /// Disks that change what they keep: turned bits, cut files, on a minority of nodes.
 ///
 /// A node with damage must either be right or refuse to start; then it is rebuilt from the others, as an operator
-/// would do it.
-/// Owns: the damage. Must never: damage a second node before the first is well.
+/// would do it. A second node is damaged only after the first has recovered.
 import Foundation
 import JSON
 

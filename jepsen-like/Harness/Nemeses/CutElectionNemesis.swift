@@ -1,14 +1,16 @@
 /// Power is cut for everybody in the middle of an election in which no disk keeps anything.
 ///
-/// A vote counts only when it is durable: a node that forgets one gives a second in the same term, and then there may be
-/// two leaders of one term.
-///  1. Nobody hears anybody, and the leader is started anew. All logs end alike, nobody leads, and nothing is being written:
-///     a node whose disk hangs in the middle of a write would not stand.
+/// A vote counts only when it is durable: a node that forgets one gives a second in the same term, and then there may
+/// be two leaders of one term.
+///  1. Nobody hears anybody, and the leader is started anew. All logs end alike, nobody leads, and nothing is being
+///     written: a node whose disk hangs in the middle of a write would not stand.
 ///  2. Every sync hangs. Then the links are whole again, and somebody stands.
-///  3. A right node gives no vote before it is durable, so nobody is elected. Power goes before a single sync has ended.
+///  3. A right node gives no vote before it is durable, so nobody is elected. Power goes before a single sync has
+///     ended.
 ///  4. Everybody starts again and votes, some for another than before. The proxy reads along and sees who leads in
 ///     which term.
-/// Owns: these steps. Must never: leave a disk hanging.
+///
+/// No disk may be left hanging afterwards.
 import JSON
 import ShimState
 

@@ -1,8 +1,8 @@
 /// Disks that are full, fail to sync, or hang.
 ///
-/// A node may end itself when its disk fails: that is what it promises. It is started again when the disk is well.
-/// Owns: the settings of the disk shim. Evidence is its counters. Must never: break so many disks that no majority
-/// of good ones is left; what nobody stored nobody can give back.
+/// A node may end itself when its disk fails: that is what it promises. It is started again when the disk is well. The
+/// disk shim injects the faults, and its counters are the evidence. A majority of disks must stay healthy, since data
+/// that nobody stored cannot be recovered.
 import JSON
 import ShimState
 

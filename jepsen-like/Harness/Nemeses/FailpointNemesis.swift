@@ -1,7 +1,7 @@
 /// A node dies at a named point of its own code, which no signal from outside would hit.
 ///
-/// Owns: the list of points, and what brings a node there. Only test builds know them; evidence is their own last word.
-/// Must never: leave a node running that is still to die.
+/// Only test builds have these points. The evidence is the node's last message. No node may be left running with a
+/// point still armed.
 import JSON
 
 public struct FailpointNemesis: Nemesis {

@@ -1,6 +1,6 @@
 /// A follower that was away for too long gets a whole snapshot, and its power goes in that very moment.
 ///
-/// Owns: making it need one, and the moment. Evidence is that its applied index jumped over what no log held any more.
+/// The evidence is that its applied index jumped over entries that no log held any more.
 import Client
 import JSON
 

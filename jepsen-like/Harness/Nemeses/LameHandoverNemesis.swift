@@ -1,9 +1,11 @@
 /// A leader dies while everybody hears everything late, so that its successor does not know yet what was decided last.
 ///
-///  1. A follower learns that a write is committed a message after the client did; here that takes a quarter of a second.
+///  1. A follower learns that a write is committed a message after the client did; here that takes a quarter of a
+///     second.
 ///  2. The leader dies. The next one has the write in its log, and does not know that it counts.
 ///  3. Until something of its own term is committed it must not answer a read, and that takes it two messages again.
-/// Owns: these times. Evidence is another process, and what the proxy delayed.
+///
+/// The evidence is a new process, and the messages that the proxy delayed.
 import JSON
 
 public struct LameHandoverNemesis: Nemesis {

@@ -1,8 +1,8 @@
 /// A leader that hears its followers late, and then nobody.
 ///
-/// Its last answers arrive when the others are already about to elect another. Whoever counts a lease from the answer, and
-/// not from the question, still believes to lead alone when that has happened.
-/// Owns: the times. Evidence is what the proxy delayed and kept back.
+/// Its last answers arrive when the others are already about to elect another. Whoever counts a lease from the answer,
+/// and not from the question, still believes to lead alone when that has happened. The evidence is what the proxy
+/// delayed and held back.
 
 public struct LateCutNemesis: Nemesis {
     public let name = "late-cut"

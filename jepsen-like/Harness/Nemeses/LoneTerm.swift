@@ -1,7 +1,6 @@
 /// The promise that a node which hears nobody keeps its term, so that it disturbs nobody when it is back.
 ///
-/// Owns: reading its term while it is alone, and the verdict. Must never: blame a node for what it still heard before the
-/// cut, or for an election that had begun.
+/// A node is not blamed for what it heard before the cut, or for an election that had already begun.
 import JSON
 
 enum LoneTerm {

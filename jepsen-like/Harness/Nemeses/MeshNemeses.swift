@@ -1,7 +1,7 @@
 /// Faults between stores that federate, and of those beside the cluster.
 ///
-/// Owns: these three. The cluster's own nodes are for the other faults, but that a store may lose sight of the others
-/// just when the cluster gets another leader. Evidence is what the proxy between stores kept back, or another process id.
+/// The cluster's own nodes are left to the other faults, except that a store may be cut off just as the cluster changes
+/// its leader. The evidence is what the proxy between stores held back, or a new process id.
 import Client
 import JSON
 

@@ -1,7 +1,7 @@
 /// Something that is done to a cluster to see whether it keeps its promises.
 ///
-/// Owns: the protocol between faults and the schedule. A fault says what it needs, does its harm, undoes it, and
-/// shows evidence that it happened. Must never: count as having happened without that.
+/// A fault says what it needs, does its harm, undoes it, and shows evidence that it happened. Without evidence it does
+/// not count.
 import JSON
 
 /// Harm that was done and waits to be undone.

@@ -1,6 +1,6 @@
 /// Faults between nodes: links cut in every shape, and links that are merely bad.
 ///
-/// Owns: the shapes. Evidence is what the proxy, or the packet filter, kept from arriving.
+/// The evidence is what the proxy or the packet filter kept from arriving.
 import JSON
 
 /// Which links a partition cuts.

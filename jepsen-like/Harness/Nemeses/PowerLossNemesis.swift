@@ -1,6 +1,7 @@
 /// Power cuts: a node is killed, and everything it had written without syncing is taken away.
 ///
-/// Owns: the order kill, roll back, start. `kill -9` alone proves nothing of disks: what was written survives it.
+/// The node restarts after that roll-back. `kill -9` alone proves nothing about disks, because unsynced writes survive
+/// it.
 import JSON
 import ShimState
 

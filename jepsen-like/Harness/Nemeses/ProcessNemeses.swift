@@ -1,7 +1,7 @@
 import ClusterTools
 /// Faults of whole processes: killed, stopped in order, or standing still.
 ///
-/// Owns: these three. Evidence is another process id, an exit code, or the system's own word that a process is stopped.
+/// The evidence is a new process id, an exit code, or the system's report that the process is stopped.
 import Foundation
 import JSON
 

@@ -1,7 +1,7 @@
 /// What an operator does with a node whose disk was damaged.
 ///
-/// Owns: waiting for a node that copes by itself, and `mneme recover` for one that gives up. Must never: rebuild a node that
-/// runs.
+/// It waits for a node that copes by itself, and runs `mneme recover` for one that gives up. A running node is never
+/// rebuilt.
 import Client
 import ClusterTools
 import JSON

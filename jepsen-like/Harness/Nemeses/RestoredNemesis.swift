@@ -4,7 +4,8 @@
 /// second case it would be needed for a majority that never heard of the last writes:
 ///  1. f of 2f + 1 nodes are cut off; the other f + 1, the node among them, go on and acknowledge.
 ///  2. Those f others end, the node is put back, and the f that fell behind are heard again.
-/// Owns: the copy, and these steps. Must never: put a second node back before the first is well.
+///
+/// A second node is put back only after the first has recovered.
 import Foundation
 import JSON
 

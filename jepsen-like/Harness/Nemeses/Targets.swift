@@ -1,6 +1,6 @@
-/// Whom a fault hits.
+/// Chooses the nodes that a fault hits.
 ///
-/// Owns: the choice. Leaders are hit more often than others: what goes wrong goes wrong there.
+/// Leaders are hit more often than others, because that is where things go wrong.
 
 enum Targets {
     /// Nodes that run and are not stopped.

@@ -1,7 +1,8 @@
-/// Stands between the nodes of a cluster and does to their messages what it is told to, for each direction of each pair.
+/// Stands between the nodes of a cluster and does to their messages what it is told to, for each direction of each
+/// pair.
 ///
-/// Every node is known to the others by an address of this proxy. Who dialled is read from the first bytes of a connection.
-/// Owns: the listening sockets, the rules and the counters, on one event loop. Must never: touch what clients send.
+/// Every node is known to the others by an address of this proxy. Who dialled is read from the first bytes of a
+/// connection. The proxy runs on one event loop and leaves client traffic alone.
 import Client
 import Foundation
 import NIOCore

@@ -2,7 +2,7 @@ import ClusterTools
 /// A network of its own for every node, where root allows it: a namespace with one address, joined by a bridge, cut by
 /// packet filters. It disturbs what a proxy cannot: the kernel's own connections.
 ///
-/// Owns: the namespaces and the bridge it made, and their names. Must never: touch anything of the machine's own network.
+/// Only the namespaces and the bridge made here are changed, never the machine's own network.
 import Foundation
 
 public struct NetworkNamespaces: Sendable {

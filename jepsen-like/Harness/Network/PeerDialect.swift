@@ -1,6 +1,6 @@
 /// How the connections between the nodes of one database look from outside: who dials whom, and where a message ends.
 ///
-/// Owns: reading the first bytes of a connection. Must never: need more than those to know the pair.
+/// The first bytes of a connection must be enough to identify the pair.
 import NIOCore
 
 public enum PeerDialect: Sendable {

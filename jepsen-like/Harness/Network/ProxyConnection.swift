@@ -1,7 +1,6 @@
 /// One connection through the proxy: from a node that dialled to the node it wants.
 ///
-/// Owns: both channels and the messages on their way. Must never: keep a connection half alive: when one side ends, the
-/// other does, unless a rule wants it half-open.
+/// When one side closes, so does the other, unless a rule wants the connection half-open.
 import Client
 import NIOCore
 import NIOPosix

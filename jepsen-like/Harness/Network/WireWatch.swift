@@ -1,7 +1,7 @@
 /// Reads along on the wire and checks what no client can see: one leader for each term, and terms that never go back.
 ///
-/// Owns: these two rules, on the fixed first bytes of messages (docs/wire-format.md). Must never: decode further; the proxy
-/// must work with builds that it does not know.
+/// Only the fixed first bytes of a message are decoded (docs/wire-format.md), so that the proxy works with builds that
+/// it does not know.
 import NIOCore
 
 struct WireWatch {

@@ -2,7 +2,7 @@
 ///
 /// A shell waits for the end of this process, which closes a pipe, and then ends every process group and removes
 /// every network namespace and directory that is still written down. In an orderly end there is nothing left for it.
-/// Owns: that shell and the file it reads. Must never: name anything in the file that this run did not make.
+/// The shell's list must name only what this run created.
 import Foundation
 import Synchronization
 

@@ -1,7 +1,7 @@
 import ClusterTools
 /// One node of the database under test, as a process that can be ended, stopped and started again.
 ///
-/// Owns: the child, and the knowledge of which ends were ours. Must never: signal anything but a child it started.
+/// It remembers which exits the harness caused, and signals only a child that it started.
 import Foundation
 import Synchronization
 

@@ -1,7 +1,6 @@
 /// The preload libraries that stand between a node and the system, and their state for each node.
 ///
-/// Owns: where both are, and the variables that switch them on. Must never: be used for programs without a dynamic C
-/// library; those would run on as if nothing were wrong.
+/// Do not use them for programs without a dynamic C library, which would run on as if nothing were wrong.
 import Foundation
 import PowerLoss
 import ShimState

@@ -1,7 +1,7 @@
 import ClusterTools
 /// A command of the system, run to its end.
 ///
-/// Owns: one child and its output. Must never: run a shell.
+/// It is run directly, without a shell.
 import Foundation
 
 enum SystemCommand {

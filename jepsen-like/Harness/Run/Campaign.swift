@@ -1,6 +1,6 @@
 /// Many runs, one after the other, and what they came to together.
 ///
-/// Owns: the table and the index page. Must never: run two clusters at once: they would measure each other.
+/// Only one cluster runs at a time, because two would distort each other's measurements.
 import Foundation
 import JSON
 import Judges

@@ -1,8 +1,8 @@
 /// All clients of a run: they come at random moments, at the rate that was asked for, and each does one thing at a
 /// time.
 ///
-/// Owns: their pace. Two of ten go from node to node, the others stay beside one. Must never: make up for lost time:
-/// a cluster that was down would be hit by everything at once.
+/// Two in ten go from node to node; the others stay with one. They do not make up for lost time, or a cluster that was
+/// down would be hit by everything at once.
 import Judges
 
 struct ClientCrew: Sendable {

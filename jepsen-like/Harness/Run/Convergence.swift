@@ -1,7 +1,7 @@
 import ClusterTools
 /// After the last fault all nodes must come to hold the same, down to the last row.
 ///
-/// Owns: the wait for it, half a minute at most.
+/// The harness waits at most half a minute for that.
 import Judges
 
 enum Convergence {

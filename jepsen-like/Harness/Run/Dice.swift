@@ -1,7 +1,6 @@
-/// Chance that comes again with the same seed.
+/// Seeded random numbers (SplitMix64, Steele et al. 2014).
 ///
-/// Owns: one stream of numbers (SplitMix64, Steele et al. 2014) and the draws made of it. Every part of a run has a
-/// stream of its own, so that a draw more in one shifts none of the others.
+/// Every part of a run has its own stream, so that an extra draw in one shifts none of the others.
 
 import Foundation
 

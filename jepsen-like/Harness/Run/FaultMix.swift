@@ -1,7 +1,7 @@
 /// Faults that belong together, by name.
 ///
-/// Owns: the columns of the matrix. Every kind of fault is in one of them, but for those that are one case of another, and
-/// those that only a test build knows. Must never: have more in a column than can happen within half a minute.
+/// Each mix is a column of the matrix and must fit into half a minute. Every kind of fault is in a mix, except those
+/// that are special cases of another or need a test build.
 
 public struct FaultMix: Sendable {
     public var name: String

@@ -1,7 +1,7 @@
 /// When which fault comes, and what became of it.
 ///
-/// Owns: the order in time: quiet, harm, quiet. Every begin and end is in the history, with its evidence. Must
-/// never: begin a fault that it does not end, also when the run is cut short.
+/// Faults alternate with quiet periods. Every start and end is recorded in the history with its evidence. A fault that
+/// was begun is always ended, even if the run is cut short.
 import JSON
 import Judges
 import Synchronization

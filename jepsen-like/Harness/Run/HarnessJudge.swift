@@ -1,7 +1,7 @@
 /// Judges the harness: whether this run could have found anything.
 ///
-/// Owns: the guards that no checker of histories has: every fault that was asked for is proven, every node was read
-/// at the end and every last question answered, and the stamps are those of requests that went over a wire.
+/// It checks what no history checker does: every requested fault is proven, every node was read at the end, every final
+/// question was answered, and the time stamps are those of requests that went over a wire.
 import JSON
 import Judges
 

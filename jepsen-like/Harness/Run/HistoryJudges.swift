@@ -1,6 +1,6 @@
 /// Everything that can be judged from a history alone: after a run, and again from its file.
 ///
-/// Owns: which judges look at what. Must never: need a cluster.
+/// None of these judges needs a cluster.
 import JSON
 import Judges
 

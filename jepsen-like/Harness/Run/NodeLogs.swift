@@ -1,6 +1,6 @@
 /// What the nodes wrote and how they ended: crashes and broken assertions that no client saw.
 ///
-/// Owns: the words that must not be there. Must never: forgive a node that ended by itself without a fault that explains it.
+/// A node that ended by itself fails the run, unless a fault explains it.
 import Foundation
 import Judges
 

@@ -1,7 +1,7 @@
 /// Writes down what happens, in the order in which it happens, in memory and in a file.
 ///
-/// Owns: the one clock of a run and the file of its history, written at least every 100 ms, so that a run that is cut off
-/// leaves what it saw. Must never: stamp an event at another moment than the one at which it is put in its place.
+/// An event is stamped, by the run's single clock, at the moment it takes its place in the order. The file is written
+/// at least every 100 ms, so that an interrupted run leaves what it saw.
 import Foundation
 import JSON
 import Judges

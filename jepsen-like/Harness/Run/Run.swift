@@ -1,8 +1,7 @@
 import ClusterTools
 /// One run: a cluster is started, used and hurt, healed, read a last time, and judged.
 ///
-/// Owns: the order of these, and that nothing is left behind whatever happens. Must never: pass a run in which
-/// something could not be checked.
+/// Nothing is left behind, whatever happens. A run does not pass if something could not be checked.
 import Foundation
 import JSON
 import Judges

@@ -1,6 +1,6 @@
-/// Directories of a run.
+/// Creates and removes the directories of a run.
 ///
-/// Owns: making and removing them. Must never: remove anything outside of what it was given.
+/// Nothing outside the given directory may be removed.
 import Foundation
 
 enum RunDirectory {

@@ -1,6 +1,6 @@
-/// What one run is to be.
+/// The options of one run and their limits.
 ///
-/// Owns: the choices and their limits. Must never: be changed while the run goes.
+/// They do not change during the run.
 import JSON
 
 public struct RunOptions: Sendable {

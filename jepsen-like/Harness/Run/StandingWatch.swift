@@ -1,7 +1,7 @@
-/// Looks at every node several times a second while a run goes, for the leader strip of the report, and compares what nodes
-/// hold whenever two are seen at one index.
+/// Looks at every node several times a second while a run goes, for the leader strip of the report, and compares what
+/// nodes hold whenever two are seen at one index.
 ///
-/// Owns: those looks. Must never: wait for a node that does not answer longer than a second.
+/// It waits at most a second for a node's answer.
 import JSON
 import Judges
 import Synchronization

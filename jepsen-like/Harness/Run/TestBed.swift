@@ -1,6 +1,6 @@
 /// Everything that the parts of one run share.
 ///
-/// Owns: nothing but the references, and the word that it is over. Must never: be used by two runs.
+/// It also tells them when the run is over. A test bed serves only one run.
 import JSON
 import Judges
 import Synchronization

@@ -1,6 +1,6 @@
 /// What a run was about: the executables by version and content, and the kernel below them.
 ///
-/// Owns: its words in the first line of a history. Must never: name a path, which says nothing on another machine.
+/// This goes into the first line of a history. Paths are left out, since they mean nothing on another machine.
 enum TestedBuilds {
     /// Of the SHA-256 of an executable.
     private static let digestLength = 16

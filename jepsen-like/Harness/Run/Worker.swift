@@ -1,7 +1,7 @@
 /// One client: one operation at a time, each noted before it is sent and after it is answered.
 ///
-/// Owns: the process number, which changes after an operation whose end nobody knows, because the old one may still be under
-/// way. Must never: repeat anything by itself.
+/// After an operation of unknown outcome the client takes a new process number, because that operation may still be
+/// under way. It never retries by itself.
 import Client
 import JSON
 import Judges

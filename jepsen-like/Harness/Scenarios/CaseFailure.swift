@@ -1,7 +1,7 @@
 /// Why a named case did not end as it should.
 ///
-/// Owns: the difference between a promise that was broken and a situation that did not come about. Must never: let the
-/// second pass for a case that held: what was not provoked was not tested.
+/// Either a promise was broken or the situation did not come about. The latter is no pass: what was not provoked was
+/// not tested.
 
 public enum CaseFailure: Error, Hashable, Sendable, CustomStringConvertible {
     /// The cluster did what it must not do.

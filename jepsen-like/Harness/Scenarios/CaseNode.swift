@@ -1,7 +1,7 @@
 /// A client beside one node.
 ///
-/// Owns: its requests, each on a connection of its own, so that two can be under way at once, and in the history of
-/// the case. Must never: send a write again unless it is asked to.
+/// Each request is recorded in the history and has its own connection, so that two can be under way at once. A write is
+/// repeated only on request.
 import Client
 import JSON
 import Judges

@@ -1,6 +1,6 @@
 /// What one request of a case came to.
 ///
-/// Owns: the answer, or why there is none, and when. Must never: call a missing answer a refusal.
+/// A missing answer does not count as a refusal.
 import Client
 import JSON
 

@@ -1,8 +1,7 @@
 import ClusterTools
 /// Plays one named case on a cluster of its own.
 ///
-/// Owns: the cluster from its first start to its last file. Must never: let a case pass whose nodes differ afterwards,
-/// or leave anything behind but the evidence of one that did not hold.
+/// A case fails if its nodes differ afterwards. Nothing is left behind but the evidence of a failed case.
 import JSON
 import Judges
 

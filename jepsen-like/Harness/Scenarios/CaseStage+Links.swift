@@ -1,6 +1,6 @@
 /// What the cases do to messages between nodes.
 ///
-/// Owns: the words for it; the fault proxy does the work. Each link has a direction.
+/// The fault proxy does the work. Each link has a direction.
 
 extension CaseStage {
     /// Nothing passes between the two sides any more, in either direction.

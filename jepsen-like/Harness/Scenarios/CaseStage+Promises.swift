@@ -1,6 +1,6 @@
 /// What the cases demand.
 ///
-/// Owns: the sentences that say what was expected and what was seen. Must never: ask fewer nodes than there are.
+/// The checks ask every node, and report what was expected and what was seen.
 import JSON
 
 extension CaseStage {

@@ -1,6 +1,6 @@
 /// The cluster that a case plays on, and what can be done to it.
 ///
-/// Owns: who leads, which nodes run, and what their clocks show. Must never: return before what was asked for is so.
+/// It controls who leads, which nodes run and what their clocks show. A call returns only once it has taken effect.
 import Client
 import Foundation
 import JSON

@@ -1,7 +1,7 @@
 /// The interleavings that break a store in which the last writer wins, by name.
 ///
-/// Owns: the list. S1 to S24 are the faults of ai-memory v0.6.3 when several nodes share their memories; each case
-/// brings about the same situation here and demands what a log in one order promises.
+/// S1 to S24 are the faults of ai-memory v0.6.3 when several nodes share their memories. Each case brings about the
+/// same situation here and demands what a log in one order promises.
 
 public struct NamedCase: Sendable {
     /// S1 to S24, and S14b.

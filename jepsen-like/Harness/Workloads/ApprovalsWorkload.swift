@@ -1,7 +1,8 @@
-/// Actions that were approved late, when something had changed: the time, the memory, its namespace, the number of votes.
+/// Actions that were approved late, when something had changed: the time, the memory, its namespace, the number of
+/// votes.
 ///
-/// Owns: four stories, each told by one client with things of its own. Must never: wait for a life to end; how long one is
-/// stands in the memory, whatever clocks say.
+/// There are four stories, each played by one client on its own data. None waits for a memory to expire: the lifetime
+/// is read from the memory, whatever the clocks say.
 import Client
 import JSON
 import Judges

@@ -1,8 +1,7 @@
 /// Exports while the cluster is in trouble: each is one state of the store, and can be brought back.
 ///
 /// An export is judged as a read of the whole set. At the end the last one is taken in by a node that knows nothing,
-/// and has to be what was exported.
-/// Owns: the second, single node. Must never: leave it running.
+/// and has to be what was exported. That extra node is always stopped afterwards.
 import Client
 import JSON
 import Judges

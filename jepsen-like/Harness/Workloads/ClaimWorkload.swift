@@ -1,7 +1,7 @@
 /// Claims on tasks: of all agents that want one, one gets it, until it gives it back.
 ///
-/// A claim is a register that holds its owner; taking it is a conditional write of a free one.
-/// Owns: taking, holding and giving back. Must never: give back what it is not sure to hold.
+/// A claim is a register that holds its owner; taking it is a conditional write of a free one. A client gives back only
+/// a claim that it is sure to hold.
 import JSON
 import Judges
 

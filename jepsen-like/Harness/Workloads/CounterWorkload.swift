@@ -1,6 +1,6 @@
 /// Counters that everybody adds to: an addition counts once, whoever made it and whatever became of its answer.
 ///
-/// Owns: addition by conditional writes.
+/// Additions are conditional writes.
 import JSON
 import Judges
 

@@ -1,6 +1,6 @@
 /// Memories with a short life: there until their time is over, and gone on every node afterwards.
 ///
-/// Owns: lifetimes of a few seconds. Clocks must be right: faults of time are for other workloads.
+/// Lifetimes are a few seconds, so the clocks must be right. Use other workloads with clock faults.
 import Client
 import JSON
 import Judges

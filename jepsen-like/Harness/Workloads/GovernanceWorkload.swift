@@ -1,7 +1,6 @@
 /// Memories that need the approval of two agents before they are stored.
 ///
-/// Owns: the policy, the agents and their votes; a vote may be given twice, and after the decision. Must never: vote on what
-/// nobody proposed.
+/// An agent may vote twice, or after the decision, but only on something that was proposed.
 import Client
 import JSON
 import Judges

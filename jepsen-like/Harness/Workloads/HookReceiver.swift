@@ -1,6 +1,6 @@
 /// A listener for webhooks that notes every delivery in the history and answers 200.
 ///
-/// Owns: its port. Must never: answer before the event is written down.
+/// It answers only after the event is recorded.
 import JSON
 import Judges
 import NIOCore

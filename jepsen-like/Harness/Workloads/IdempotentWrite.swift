@@ -1,8 +1,7 @@
 /// A write that is sent again until its end is known, always under the same key.
 ///
 /// This is how clients of Mneme are told to behave, and what makes "exactly once" visible: whatever happens to
-/// answers, the change is there once.
-/// Owns: the keys, and the repetition through other nodes. Must never: send a changed request under an old key.
+/// answers, the change is there once. Retries go through other nodes. A changed request must never reuse a key.
 import Client
 import JSON
 

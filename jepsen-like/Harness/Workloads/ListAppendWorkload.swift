@@ -1,8 +1,7 @@
 /// Transactions over lists: each appends to some and reads others, all or nothing.
 ///
 /// Four lists live in one register, and a transaction is a conditional write of that register: it holds only if
-/// nobody else has changed it since it was read.
-/// Owns: the translation of steps into one document. Must never: answer with reads of an attempt that did not hold.
+/// nobody else has changed it since it was read. The reads of a failed attempt are never reported.
 import JSON
 import Judges
 

@@ -1,10 +1,9 @@
-/// Memories that were promised an hour or more. No run is that long, so none may vanish in one, whatever clocks say, and
-/// nobody who recalls a memory may take any of its life.
+/// Memories that were promised an hour or more. No run is that long, so none may vanish in one, whatever clocks say,
+/// and nobody who recalls a memory may take any of its life.
 ///
-/// Expired memories are collected every second. Some titles are imported again while the memory before is over, and waits
-/// to be collected: they have a new life.
-/// Owns: what each memory was promised, and the latest end that anybody has seen of it. Must never: shorten a life on
-/// purpose once others know the memory.
+/// Expired memories are collected every second. Some titles are imported again while the memory before is over, and
+/// waits to be collected: they have a new life. The workload tracks each memory's promised life and the latest expiry
+/// that anybody has seen. It never shortens a life on purpose once others know the memory.
 import Client
 import JSON
 import Judges

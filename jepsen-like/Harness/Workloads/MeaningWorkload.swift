@@ -1,8 +1,8 @@
 /// Memories that are asked for by their meaning alone, on any node: whichever way a node came by its state, it has to
 /// know the vectors as well as the rows.
 ///
-/// A vector may come a moment after its memory. So a memory has to be found from the first time on that anybody found it.
-/// Owns: the questions. Must never: change a memory, whose new vector could be late again; it is deleted or stays.
+/// A vector may come a moment after its memory. So a memory has to be found from the first time on that anybody found
+/// it. Memories may be deleted but are never changed, because the new vector could be late again.
 import Client
 import ClusterTools
 import Drills

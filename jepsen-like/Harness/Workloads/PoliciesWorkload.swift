@@ -1,8 +1,7 @@
 /// Two namespaces in which nothing is stored without approval, and agents who try every way in.
 ///
-/// The memories that hold the policies were stored for three seconds. One is then left alone, the other is stored again and
-/// changed all the time. The policies stay, until somebody ends them.
-/// Owns: the policies. Must never: approve anything.
+/// The memories that hold the policies were stored for three seconds. One is then left alone, the other is stored again
+/// and changed all the time. The policies stay, until somebody ends them. The workload never approves anything.
 import Client
 import JSON
 import Judges

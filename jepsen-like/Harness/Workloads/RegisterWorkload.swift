@@ -1,7 +1,7 @@
 /// Registers that are read, written and compared-and-set by everybody: the plainest question about linearizability.
 ///
-/// Owns: the choice of keys and values. Keys live for about two hundred operations, so that each can be searched as
-/// a whole; every written value is unique, so that a read says which write it saw.
+/// Keys live for about two hundred operations, so that each can be searched as a whole. Every written value is unique,
+/// so a read shows which write it saw.
 import JSON
 import Judges
 

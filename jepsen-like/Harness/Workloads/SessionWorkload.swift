@@ -1,6 +1,6 @@
 /// Clients that go from node to node and must never see the past again.
 ///
-/// Owns: the moves. Every written value is unique, so that a read says which write it saw.
+/// Every written value is unique, so a read shows which write it saw.
 import JSON
 import Judges
 

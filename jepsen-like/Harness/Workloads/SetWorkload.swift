@@ -1,7 +1,7 @@
 /// Sets to which everybody adds: nothing that was acknowledged may ever be missing.
 ///
-/// In Mneme an element is a memory, so that this asks lists of memories as well.
-/// Owns: the size of a set, small enough to be read as a whole.
+/// In Mneme an element is a memory, so that this asks lists of memories as well. Each set stays small enough to be read
+/// as a whole.
 import JSON
 import Judges
 

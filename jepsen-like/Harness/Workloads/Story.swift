@@ -1,6 +1,6 @@
 /// Stories that one client tells about things of its own, so that it knows what has to come of them.
 ///
-/// Owns: how their steps are sent and noted. Must never: go on after a step whose end nobody knows.
+/// A story stops after a step of unknown outcome.
 import Client
 import Foundation
 import JSON

@@ -1,7 +1,7 @@
 /// Subscribers that are told of every memory stored, in the order of the log, whoever leads.
 ///
-/// Mneme tells them by webhooks, at least once each. Two receivers subscribe before the first write.
-/// Owns: the receivers' names. Must never: take a repetition under the same delivery number for a second event.
+/// Mneme tells them by webhooks, at least once each. Two receivers subscribe before the first write. A repeat under the
+/// same delivery number does not count as a second event.
 import Client
 import JSON
 import Judges

@@ -1,6 +1,6 @@
 /// What clients do during a run, and who judges it.
 ///
-/// Owns: the protocol and the list. A workload holds no state of its own but what is in the database and on the test bed.
+/// A workload keeps all its state in the database and on the test bed.
 import Judges
 
 public protocol Workload: Sendable {

@@ -1,6 +1,6 @@
 /// An operation as a whole: an invocation and its end, if that was seen.
 ///
-/// Owns: pairing events. Must never: pair across processes, or drop an operation without an end.
+/// Events are paired only within one process. An operation without an end is kept.
 import JSON
 
 public struct Call: Hashable, Sendable {

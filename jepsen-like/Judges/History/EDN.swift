@@ -1,6 +1,6 @@
 /// A value in EDN, the notation in which Jepsen keeps its histories.
 ///
-/// Owns: the values that histories are made of, and what they are in JSON. Must never: know what a history is.
+/// It covers the values that histories use, and their JSON equivalents.
 import JSON
 
 enum EDNValue: Hashable, Sendable {

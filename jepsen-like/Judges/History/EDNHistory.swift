@@ -1,7 +1,7 @@
 /// Events from EDN: one map per line, or one vector of maps.
 ///
-/// Owns: which keys of a map mean what, and what histories for Elle leave out of a transaction: its name, and sometimes
-/// who asked for it. Must never: need a key that Jepsen leaves out.
+/// Keys that Jepsen leaves out must be optional. Histories for Elle omit the name of a transaction, and sometimes who
+/// asked for it.
 struct EDNHistory {
     /// Where there are no times, the events are this far apart.
     static let stepNanoseconds: Int64 = 1_000_000

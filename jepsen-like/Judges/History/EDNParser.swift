@@ -1,7 +1,7 @@
 /// Reads EDN values from bytes, one after the other.
 ///
-/// Owns: the notation, as far as histories use it. Tags say how to build a value in Clojure, so they are skipped and
-/// what they stand before is kept; `#jepsen.history.Op{…}` is a map. Must never: recurse without a bound, or read
+/// It covers as much of the notation as histories use. Tags say how to build a value in Clojure, so they are skipped
+/// and the tagged value is kept: `#jepsen.history.Op{…}` is a map. The parser must bound its recursion and never read
 /// past the buffer.
 struct EDNParser {
     private static let depthMax = 128

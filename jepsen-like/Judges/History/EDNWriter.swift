@@ -1,8 +1,7 @@
 /// Writes histories in EDN, one map per line, as other checkers read them.
 ///
-/// Owns: the form of an event: `{:process 0, :type :invoke, :f :write, :value 3, :time 123, :index 0}`, with the value
-/// of an event that has a key as `[key value]`. Must never: write what the importer does not read back as the same
-/// event.
+/// An event looks like `{:process 0, :type :invoke, :f :write, :value 3, :time 123, :index 0}`; if it has a key, its
+/// value is `[key value]`. The importer must read everything back as the same event.
 import JSON
 
 extension RunHistory {

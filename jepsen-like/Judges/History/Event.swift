@@ -1,7 +1,6 @@
 /// One line of a history: something a client (or the fault injector) began, or how it ended.
 ///
-/// Owns: the fields and their JSON form. Must never: turn an unknown end into a known one; `info` stays `info` for
-/// ever.
+/// An unknown outcome never becomes known: `info` stays `info`.
 import JSON
 
 public struct Event: Hashable, Sendable {

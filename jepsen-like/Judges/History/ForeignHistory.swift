@@ -1,8 +1,8 @@
 /// Histories of other harnesses, which may have holes: their beginning is missing, only ends were written down, the
 /// last line has no end, or a process goes on under its old number after a crash.
 ///
-/// Owns: what an event without its other half means, and what a verdict is worth then. Must never: be asked about a
-/// history of our own, in which a hole is an error of the harness.
+/// This code decides what an unpaired event means and what a verdict is then worth. Do not use it for our own
+/// histories, where a hole is an error of the harness.
 
 extension RunHistory {
     /// - Parameter judges: what looks at the calls.

@@ -1,7 +1,6 @@
 /// Reads histories of several forms: our own JSON lines, Jepsen's EDN, and the plain logs of register tests.
 ///
-/// Owns: which form it is, and Jepsen's pairs of key and value. Must never: make up an end for an operation that has
-/// none.
+/// It detects the form and unpacks Jepsen's key-value pairs. It never makes up an end for an operation that has none.
 import JSON
 
 public enum HistoryImport {

@@ -1,7 +1,7 @@
 /// Registers of which nobody says what they held at first.
 ///
-/// Owns: the doubt whether it was nil or zero; tests begin with either. Must never: take any other value for the first:
-/// that would excuse an answer that came from nowhere.
+/// Tests begin with nil or zero, so either is accepted. Any other first value would excuse an answer that came from
+/// nowhere.
 import JSON
 
 extension RegisterJudge {

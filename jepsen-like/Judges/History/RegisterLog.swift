@@ -4,8 +4,7 @@
 ///     INFO  jepsen.util - 3   :invoke  :cas   [1 4]
 ///     INFO  jepsen.util - 3   :info    :cas   :timed-out
 ///
-/// Owns: finding the events among the other lines. Must never: take a part of a line for an event, or leave out a last
-/// line because its end is missing.
+/// Other lines are skipped. A fragment of a line is no event, but a last line without a line ending still counts.
 import JSON
 
 enum RegisterLog {

@@ -4,7 +4,7 @@
 /// (`"verdicts"`). It is only ever appended to, so one that was cut off in the middle of a line still loads, without
 /// verdicts.
 ///
-/// Owns: that form. Must never: reorder events.
+/// Events are never reordered.
 import JSON
 
 public struct RunHistory: Sendable {

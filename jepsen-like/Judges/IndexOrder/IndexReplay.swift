@@ -1,6 +1,6 @@
 /// One register, replayed in the order of the log.
 ///
-/// Owns: the value as of each index. Must never: go on from a value that was refuted.
+/// The replay never continues from a value that was refuted.
 import JSON
 
 struct IndexReplay {

@@ -2,8 +2,6 @@
 ///
 /// Such a change may stand at any index above all that had ended when it began. Whether each answer can have one of its
 /// own is asked by counting, which can be too lenient but never too strict.
-///
-/// Owns: how many there are for a value, and from when on. Must never: refuse one that is possible.
 struct UnknownChanges {
     private struct Swap: Hashable {
         var from: Int32

@@ -1,7 +1,6 @@
 /// The configurations that a sweep has to keep: the best ones only.
 ///
-/// Owns: which configuration makes which other one superfluous. Must never: drop one that can do something that no
-/// other can.
+/// A configuration is dropped only if another can do everything that it can.
 struct ConfigurationFront<Model: SequentialModel> {
     struct Configuration: Hashable {
         /// Pending completed operations that have their place, as bits.

@@ -4,7 +4,7 @@
 /// operation without a known end, how many are spent. One that has spent no less of any kind than another with the same
 /// key can do nothing that the other cannot, so it counts as met.
 ///
-/// Owns: the memory, all in two flat arrays, so that its size is known. Must never: take equal hashes for equal keys.
+/// Everything is kept in two flat arrays, so that the memory use is known. Keys are compared in full, not only by hash.
 struct ConfigurationMemo {
     /// An entry: next entry of the bucket, hash, length of the key, length of the counts, key, counts.
     private static let headerLength = 4

@@ -4,7 +4,7 @@
 /// all explanations of a moment against each other, but always goes through all of time. Histories in which little is
 /// unknown are decided at once by the first, the others mostly by the second.
 ///
-/// Owns: how the steps are shared out. Must never: let either overrule the other.
+/// The two share a budget of steps, and neither may overrule the other.
 enum LinearizabilityCheck {
     /// Steps after which the search lets the sweep try.
     private static let patience = 200_000

@@ -11,7 +11,7 @@
 /// - Such an operation is placed for the sake of the next one. If that leads to the same state without it, it was in
 ///   vain.
 ///
-/// Owns: the search. Must never: call something linearizable that it did not finish.
+/// An unfinished check never reports a history as linearizable.
 struct LinearizabilitySearch<Model: SequentialModel> {
     typealias State = Model.State
 
@@ -215,7 +215,7 @@ struct LinearizabilitySearch<Model: SequentialModel> {
 
 /// How far a search came at best.
 ///
-/// Owns: a copy of the longest trail, of which only what differs is copied again.
+/// It keeps a copy of the longest trail, and copies again only what differs.
 private struct Reach<State: Hashable> {
     private static var statesMax: Int { 16 }
     var horizon = -1

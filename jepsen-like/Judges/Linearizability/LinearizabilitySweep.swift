@@ -6,7 +6,7 @@
 /// without a known end only right before one for which it makes a difference, and of the configurations only the best
 /// are kept. So the cost depends on how many explanations there are at one time, not on how many there are together.
 ///
-/// Owns: the sweep. Must never: call something linearizable that it did not finish.
+/// An unfinished check never reports a history as linearizable.
 struct LinearizabilitySweep<Model: SequentialModel> {
     typealias State = Model.State
     typealias Configuration = ConfigurationFront<Model>.Configuration

@@ -1,7 +1,7 @@
 /// The invocations and ends of operations that have no place yet, in their order in time.
 ///
-/// Owns: a doubly linked list in flat arrays, in which taking out and putting back cost the same few steps. Must never:
-/// put back in another order than the reverse of taking out.
+/// This is a doubly linked list in flat arrays, so removing and putting back take constant time. Entries must be put
+/// back in the reverse order of their removal.
 struct PendingList {
     /// Entry 0 is the head; entries count up in time.
     private var nextEntry: [Int32]

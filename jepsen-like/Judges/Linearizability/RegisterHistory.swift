@@ -3,7 +3,7 @@
 /// The conventions are Jepsen's: `read` was answered with the value, `write` asked for one, `cas` asked for `[old,
 /// new]`, and `ok` means that it swapped. One that failed did nothing, whatever it may have seen, and says nothing.
 ///
-/// Owns: the translation, with values as small numbers. Must never: judge.
+/// Values are translated to small numbers.
 import JSON
 
 struct RegisterOperation: Hashable {

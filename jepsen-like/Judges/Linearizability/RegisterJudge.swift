@@ -1,7 +1,6 @@
 /// Whether every register of a history was linearizable, each by itself (locality: Herlihy and Wing 1990).
 ///
-/// Owns: the verdict and the words of a counter-example. Must never: look at log indexes or anything else that a node
-/// says about order.
+/// The check ignores log indexes and anything else that a node says about order.
 import JSON
 
 public enum RegisterJudge {

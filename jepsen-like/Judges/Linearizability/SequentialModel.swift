@@ -1,8 +1,7 @@
 /// What an object does when its operations come one after the other: the definition that a concurrent history is
 /// held against.
 ///
-/// Owns: the contract between a model and the search. Must never: hold state of its own; the search goes back and
-/// forth.
+/// A model must hold no state of its own, because the search backtracks.
 public protocol SequentialModel {
     associatedtype State: Hashable
     /// What was asked, with what was answered if that is known. Two equal ones are interchangeable.

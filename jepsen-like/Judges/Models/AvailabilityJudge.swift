@@ -3,8 +3,8 @@
 /// Every event of the fault injector counts as an injection of the kind that its function names, at the moment when it
 /// took effect; healing is a kind as well.
 ///
-/// Owns: the figures. Must never: count time in which nobody asked for anything as time without an answer, or judge a
-/// kind of fault for which the caller gave no limit.
+/// Time in which nobody asked for anything does not count as waiting. A kind of fault is judged only if the caller gave
+/// a limit for it.
 import JSON
 
 /// How clients fared after one kind of fault. A quantity has fewer samples than there were injections when it was not

@@ -3,9 +3,9 @@
 /// Functions: `transfer` with `{"from": account, "to": account, "amount": n}`, n above zero, which may fail for lack of
 /// money; and `read`, which answers `{account: balance}` for all accounts at one moment.
 ///
-/// Owns: two rules. Every read has all accounts, their total, and no balance below zero. A read that began after the
-/// last transfer was acknowledged has the first balances, moved by each acknowledged transfer once, and by some of the
-/// unknown ones once. Must never: take a transfer of unknown outcome for done or not done.
+/// There are two rules. Every read has all accounts, the right total, and no balance below zero. A read that began
+/// after the last transfer was acknowledged has the first balances, moved once by each acknowledged transfer and by
+/// some of the unknown ones. A transfer of unknown outcome is never assumed to be done or not done.
 import JSON
 
 public enum BankJudge {

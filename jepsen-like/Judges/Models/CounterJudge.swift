@@ -3,10 +3,10 @@
 /// Functions: `add` with a whole number above zero, and `read`, which answers the sum. Calls with different keys are
 /// about different counters. Reads are linearizable.
 ///
-/// Owns: the bounds of each read. At least: what was acknowledged before it began; what an earlier read answered; and
-/// what that one answered with everything that was added wholly between the two. At most: what was begun before it
-/// ended and had not failed. Must never: call a history wrong that has a right order. Some without one pass: which
-/// subsets of the unknown adds give which sums is not asked.
+/// A read has three lower bounds: what was acknowledged before it began, what an earlier read answered, and that answer
+/// plus everything added wholly between the two. Its upper bound is what was begun before it ended and had not failed.
+/// A correct history always passes. Some incorrect ones do too, because the judge does not ask which subsets of the
+/// unknown adds give which sums.
 import JSON
 
 public enum CounterJudge {

@@ -1,6 +1,6 @@
 /// How long something took, over many times.
 ///
-/// Owns: quantiles by nearest rank, so that each is a duration that was seen. Must never: invent one for an empty list.
+/// Quantiles are by nearest rank, so each is a duration that was seen. An empty list has none.
 import JSON
 
 public struct DurationQuantiles: Hashable, Sendable {

@@ -1,6 +1,6 @@
 /// What one watcher was told, and what was written.
 ///
-/// Owns: the rules for one watcher. Must never: take a write of unknown outcome for written or not written.
+/// A write of unknown outcome is never assumed to be written or not written.
 import JSON
 
 struct EventStream {

@@ -1,8 +1,8 @@
 /// Judges lifetimes: what was stored for n seconds is there for n seconds and not for longer.
 ///
-/// Functions: `store` with `{"seconds": n}` → id; `look` with an id → whether it is there.
-/// Owns: the two bounds, each with the time that a request was under way and a tolerance for clocks of several nodes
-/// and for time stamps of whole seconds. Must never: expect anything within the tolerance.
+/// Functions: `store` with `{"seconds": n}` → id; `look` with an id → whether it is there. Both bounds allow for the
+/// time that a request was under way, plus a tolerance for the clocks of several nodes and for time stamps of whole
+/// seconds. Within that tolerance either answer is right.
 import JSON
 
 public enum ExpiryJudge {

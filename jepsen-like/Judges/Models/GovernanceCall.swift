@@ -13,8 +13,6 @@
 /// (already decided, not allowed to vote) is a `fail`; its `error` has the words `pending action not found` when there
 /// is no such proposal, and `already decided` when it may be that. `final` is read from every node after the last
 /// decision.
-///
-/// Owns: reading calls. Must never: judge them.
 import JSON
 
 struct GovernanceCall {

@@ -1,6 +1,6 @@
 /// What agents were told about each proposal, and what was found in the end.
 ///
-/// Owns: the rules for one proposal. Must never: use a decision against a read that began before it was acknowledged.
+/// A decision is never held against a read that began before it was acknowledged.
 
 struct GovernanceHistory {
     struct Approval {

@@ -1,9 +1,8 @@
 /// Judges proposals that need the approval of several agents. `GovernanceCall` says how the calls look.
 ///
-/// Owns: the rules. Each proposal ends in one state at most; it is executed at most once, and only after enough
-/// different agents approved; it is never both approved and rejected; what was acknowledged is what is found at the end
-/// on every node, and every acknowledged proposal is there, also for whoever votes on it. Must never: expect an outcome
-/// that nobody acknowledged.
+/// Each proposal ends in at most one state, so it is never both approved and rejected. It is executed at most once, and
+/// only after enough different agents approved. What was acknowledged is found on every node at the end, and every
+/// acknowledged proposal is there, also for whoever votes on it. An outcome that nobody acknowledged is never required.
 
 public enum GovernanceJudge {
     /// - Parameters:

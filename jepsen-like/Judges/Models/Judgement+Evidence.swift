@@ -1,7 +1,6 @@
 /// Findings about calls.
 ///
-/// Owns: how calls stand as evidence below a sentence, and the guard against a history that had nothing to judge. Must
-/// never: let silence pass for a proof.
+/// A finding lists its calls as evidence. A history with nothing to judge proves nothing and does not pass.
 
 extension Judgement {
     /// - Parameter calls: shown below the sentence, one a line; their places are the evidence.

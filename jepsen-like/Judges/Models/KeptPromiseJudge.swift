@@ -1,9 +1,9 @@
-/// Judges what single clients were promised: a call says itself what has to be found, because its client is the only one
-/// that changes the thing, or because nothing that anybody does may take it away.
+/// Judges what single clients were promised: a call says itself what has to be found, because its client is the only
+/// one that changes the thing, or because nothing that anybody does may take it away.
 ///
-/// Input: `promise` names it; `expects` has what the answer has to have; `least` has numbers that it may not fall below,
-/// where null in the answer stands for "no end". Calls without `promise` are steps on the way, and not judged.
-/// Owns: the comparison. Must never: hold anybody to an answer that did not come.
+/// Input: `promise` names it; `expects` has what the answer has to have; `least` has numbers that it may not fall
+/// below, where null in the answer stands for "no end". Calls without `promise` are steps on the way, and not judged. A
+/// call that got no answer is not judged either.
 import JSON
 
 public enum KeptPromiseJudge {

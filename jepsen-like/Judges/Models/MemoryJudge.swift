@@ -6,16 +6,16 @@
 /// - `update` with `{"id", "content", "word"?}` → `{"version"}`. Without `word` the new content has none.
 /// - `delete` with the id.
 /// - `get` with the id → the content, or `null`. What the content must be is for the judge of registers.
-/// - `search` and `recall` with `{"query", "expects"?: [id], "only"?: true}` → `[id]`. `expects` may name memories that a
-///   query must find though it is not their word, such as one that is alone behind a filter; `only` says that nothing else
-///   passes that filter.
+/// - `search` and `recall` with `{"query", "expects"?: [id], "only"?: true}` → `[id]`. `expects` may name memories that
+///   a query must find though it is not their word, such as one that is alone behind a filter; `only` says that nothing
+///   else passes that filter.
 /// An `update` or `delete` that failed with an `error` of 404 was told that there is no such memory. Nothing but
 /// `delete` takes one away.
 ///
-/// Owns: the rules. A memory is found by its word when its last change was acknowledged before the search began and
-/// nobody may have changed or deleted it since; a `search` then finds it by no other word. A memory whose deletion was
-/// acknowledged before is not returned, and one that nobody deleted is not called missing. Nothing is returned that was
-/// not stored. Must never: expect anything of a memory that somebody may be changing.
+/// A memory is found by its word when its last change was acknowledged before the search began and nobody may have
+/// changed or deleted it since; a `search` then finds it by no other word. A memory whose deletion was acknowledged
+/// before is not returned, and one that nobody deleted is not called missing. Nothing is returned that was not stored.
+/// Nothing is expected of a memory that somebody may be changing.
 import JSON
 
 public enum MemoryJudge {

@@ -1,6 +1,6 @@
 /// What was done to each memory.
 ///
-/// Owns: the changes by id, and which memories a search has to find. Must never: count what failed.
+/// This determines which memories a search has to find. Failed changes do not count.
 import JSON
 
 struct MemoryShelf {

@@ -19,8 +19,8 @@
 ///    memory live and archived at once, and keeps the archived copy of one that was deleted after it was restored.
 /// 4. **Ids, authors and dates of creation** of a memory that two stores made at once: each keeps its own.
 ///
-/// Anything else that differs is a violation, and so is a fact that its own store lost or that nobody made. Must
-/// never: hold a store to what a client does not know to have happened.
+/// Anything else that differs is a violation, and so is a fact that its own store lost or that nobody made.
+/// A store is never held to what a client does not know to have happened.
 import JSON
 
 public enum MeshJudge {

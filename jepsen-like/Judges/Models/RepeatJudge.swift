@@ -3,9 +3,8 @@
 ///
 /// Function: `again` with what the first was answered → what this one was answered.
 ///
-/// Owns: two rules. The second answer is the first; and no key is taken for one that was used for something else, which no
-/// client here does. Whether anything was done twice is for the judge of the workload. Must never: expect an answer of a
-/// node that says it cannot give one.
+/// The second answer must equal the first, and no key may be refused as used for something else, since no client here
+/// does that. A node may say that it cannot answer. The judge of the workload checks whether anything was done twice.
 import JSON
 
 public enum RepeatJudge {

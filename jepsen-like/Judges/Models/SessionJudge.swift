@@ -3,9 +3,8 @@
 /// Functions: `read` and `write` of the register `key`; anything else that answers with a log index counts as a write.
 /// The index of a write is where it was decided, that of a read is what the node had applied when it answered.
 ///
-/// Owns: the four guarantees, twice: by index, and by value for registers whose writes all have different values, so
-/// that a node that reports a wrong index is found as well. Must never: judge by value what may have been written
-/// twice, or place a value whose write has no index.
+/// The four guarantees are checked by index and again by value, which also finds a node that reports a wrong index. The
+/// check by value covers only registers whose writes all differ, and only values whose write has an index.
 import JSON
 
 public enum SessionJudge {

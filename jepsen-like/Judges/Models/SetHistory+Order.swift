@@ -5,7 +5,7 @@
 /// that its own beginning and those before it allow; an order exists exactly when everybody gets there before its own
 /// end.
 ///
-/// Owns: that decision. Must never: run on a history in which an element is wrong by itself.
+/// This check requires a history in which no element is wrong by itself.
 
 extension SetHistory {
     /// The latest beginning so far, and whose it is.

@@ -1,7 +1,7 @@
 /// One growing set as its clients saw it.
 ///
-/// Owns: since when each element is known, and which reads had it or lacked it, in time linear in what the reads
-/// answered. Must never: hold an add of unknown outcome against anybody, whether the element shows up or not.
+/// It works out since when each element is known and which reads had or lacked it, in time linear in the size of the
+/// reads. An add of unknown outcome may show up or not.
 import JSON
 
 struct SetHistory {

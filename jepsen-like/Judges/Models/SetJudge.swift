@@ -3,10 +3,10 @@
 /// Functions: `add` with a value that nobody else adds, and `read`, which answers the whole set as an array. Calls with
 /// different keys are about different sets. Reads are linearizable.
 ///
-/// Owns: the verdict and the figures. An element is *known* from the moment its add was acknowledged or a read that had
-/// it ended. A read that begins later and lacks it is wrong; if no later read has it either, the element is lost. Then
-/// there must be one order of all operations that explains every read, which is decided exactly. Must never: call a set
-/// right of which no element was seen to stay.
+/// An element is *known* from the moment its add was acknowledged or a read that had it ended. A read that begins later
+/// and lacks it is wrong; if no later read has it either, the element is lost. There must also be one order of all
+/// operations that explains every read, which is decided exactly. A set does not pass unless some element was seen to
+/// stay.
 import JSON
 
 public enum SetJudge {

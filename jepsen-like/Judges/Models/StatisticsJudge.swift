@@ -1,8 +1,8 @@
 /// Judges whether a history is worth judging.
 ///
-/// Owns: the guards against runs that prove nothing: functions that never succeed, reads or changes alone, a single
-/// key, two operations of one process at once. These make a run inconclusive. An end before its beginning is a
-/// contradiction. Must never: look at what operations answered, except how they ended.
+/// A run is inconclusive if a function never succeeds, if it has only reads, only changes or a single key, or if one
+/// process has two operations at once. An end before its beginning is a contradiction. The judge looks at how
+/// operations ended, not at what they answered.
 import JSON
 
 public enum StatisticsJudge {

@@ -1,7 +1,7 @@
 /// Whether some of a list of transfers, each once, make given changes of balances.
 ///
-/// Owns: an exact search with a bound on its steps. Must never: guess. When the bound is reached it says so; then the
-/// changes are at least within what each account could have lost or gained.
+/// The search is exact but has a bound on its steps. At the bound it says so instead of guessing; the changes are then
+/// at least within what each account could have lost or gained.
 
 struct TransferSubset {
     enum Answer: Hashable, Sendable {

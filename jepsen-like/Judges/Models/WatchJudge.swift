@@ -4,9 +4,8 @@
 /// `{"watcher", "index", "key", "value"?, "delivery"?}`. Every write that a watcher may be told about is in the
 /// history. An event is known by index and key, so one log entry may hold writes of several keys.
 ///
-/// Owns: the rules. Each watcher gets the events ascending by index, each once, and all between its first and its last;
-/// nobody gets an event for what was not written; all watchers are told the same. Must never: expect events before the
-/// first or after the last that a watcher got.
+/// Each watcher gets the events ascending by index, each once, and all between its first and its last; none are
+/// expected outside that range. Nobody gets an event for what was not written, and all watchers are told the same.
 import JSON
 
 public enum WatchJudge {

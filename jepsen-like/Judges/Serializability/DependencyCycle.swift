@@ -2,7 +2,7 @@
 ///
 /// The classes are Adya's ("Weak consistency", 1999), by the weakest dependencies that it needs.
 ///
-/// Owns: the classes. Must never: call a closed walk that meets a transaction twice a cycle.
+/// A closed walk that meets a transaction twice is not a cycle.
 struct DependencyCycle {
     enum Level: Int, CaseIterable {
         /// Writes alone.
@@ -62,7 +62,7 @@ struct DependencyCycle {
 
 /// Looks for the shortest cycles.
 ///
-/// Owns: the walk. Its cost is bounded, so in very large tangles the cycle it shows may not be the shortest of all;
+/// The cost is bounded, so in very large tangles the cycle it shows may not be the shortest of all;
 /// that there is one is certain before it starts.
 struct DependencyCycleSearch {
     /// Where to start from, and how much to look at from one start.

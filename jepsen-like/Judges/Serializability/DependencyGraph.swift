@@ -1,6 +1,6 @@
 /// Which transaction has to come before which, and why.
 ///
-/// Owns: nodes and edges in flat arrays. Must never: hold an edge that is a guess.
+/// Nodes and edges are kept in flat arrays. No edge may be a guess.
 struct DependencyGraph {
     enum Kind: UInt8 {
         /// Both appended to one key, in this order.

@@ -3,7 +3,7 @@
 /// The graph is complete: when it has no cycle, and none with real time either, any order along its edges gives every
 /// read what it saw. So no anomaly of a history whose reads agree with each other goes unseen.
 ///
-/// Owns: which facts become which edges. Must never: leave out an edge because there would be many; it uses junctions.
+/// Where there would be many edges, junctions stand for them; none is left out.
 struct ListAppendGraph {
     private(set) var graph: DependencyGraph
     private let versions: ListAppendVersions

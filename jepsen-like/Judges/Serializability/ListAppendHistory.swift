@@ -3,7 +3,7 @@
 /// `txn` was asked for an array of `["append", key, value]` and `["r", key, null]`, and was answered with the same
 /// array with the lists in place of the nulls. Others ask for `["r", key]` as well.
 ///
-/// Owns: the translation, with keys as small numbers. Must never: judge anything but whether it can be read.
+/// Keys are translated to small numbers. The only check here is that the history can be read.
 import JSON
 
 struct ListAppendHistory {

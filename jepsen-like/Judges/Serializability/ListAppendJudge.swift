@@ -3,7 +3,7 @@
 /// The idea is Elle's (Kingsbury and Alvaro 2020): unique appends make every read tell the whole history of its key, so
 /// the dependencies between transactions are known and not guessed, and an anomaly is a cycle among them.
 ///
-/// Owns: the verdict and the words of a cycle. Must never: judge a history whose appends are not unique.
+/// A history whose appends are not unique is not judged.
 import JSON
 
 public enum ListAppendJudge {

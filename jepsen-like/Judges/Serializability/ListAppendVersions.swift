@@ -3,8 +3,7 @@
 /// A list only grows, so all reads of a key are prefixes of one order, the longest of them. What was appended but
 /// never seen comes after all that was.
 ///
-/// Owns: the version orders, and the anomalies for which no graph is needed. Must never: guess an order for a key
-/// whose reads contradict each other.
+/// The anomalies found here need no graph. No order is guessed for a key whose reads contradict each other.
 import JSON
 
 struct ListAppendVersions {

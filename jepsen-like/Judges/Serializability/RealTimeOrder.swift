@@ -5,7 +5,7 @@
 /// before it. Going through the transactions from the last invocation to the first and marking all that can be reached
 /// finds that with one look at each edge, and without an edge for any pair in time.
 ///
-/// Owns: that pass. Must never: need a graph without cycles.
+/// The pass also works on a graph with cycles.
 enum RealTimeOrder {
     /// - Parameter transactions: ascending by invocation.
     /// - Returns: transactions that must come before one which had ended before they began.

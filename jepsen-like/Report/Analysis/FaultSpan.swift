@@ -1,6 +1,6 @@
 /// A fault from its beginning to its end.
 ///
-/// Owns: pairing what the fault injector began with what it undid. Must never: end a fault by itself that nobody undid.
+/// A fault that the injector never undid has no end.
 import JSON
 import Judges
 

@@ -1,7 +1,6 @@
 /// What one node took itself for, and for how long.
 ///
-/// Owns: joining the observations of a node. Must never: show a leader as the present one after a later term had its
-/// own.
+/// A node is no longer shown as the current leader once a later term has its own.
 import JSON
 import Judges
 

@@ -1,6 +1,6 @@
 /// What a report says of a run, worked out once.
 ///
-/// Owns: the calls, the time they span, and the way from an event to its call. Must never: judge.
+/// It holds the calls, the time that they span, and the call of each event.
 import JSON
 import Judges
 

@@ -1,7 +1,7 @@
 /// The run second by second: how many operations of each kind began, how they ended, and how long they took.
 ///
-/// Owns: these counts and quantiles. An operation belongs to the second in which it began, so that all charts agree on
-/// where it is. Must never: count the duration of an operation that did not succeed.
+/// An operation belongs to the second in which it began, so that all charts agree on where it is. Durations count only
+/// for operations that succeeded.
 import Judges
 
 struct SecondSeries: Sendable {

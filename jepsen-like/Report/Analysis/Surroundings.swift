@@ -1,6 +1,6 @@
 /// The calls that one needs to see beside those that a violation names.
 ///
-/// Owns: the choice. Must never: leave out a call that is named.
+/// The named calls are always included.
 import Judges
 
 enum Surroundings {

@@ -1,6 +1,4 @@
-/// The places that the script draws into, and what explains them.
-///
-/// Owns: titles, legends and controls of the charts and the timeline. Must never: draw.
+/// The titles, legends and controls of the charts and the timeline, and the areas that the script draws into.
 
 struct ChartSection {
     let run: RunAnalysis

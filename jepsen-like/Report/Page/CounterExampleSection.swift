@@ -1,6 +1,6 @@
 /// For each violation the calls that contradict each other, among their neighbours.
 ///
-/// Owns: these lists. Must never: show a neighbour as one of the calls that the judge named.
+/// A neighbour must never look like one of the calls that the judge named.
 import JSON
 import Judges
 

@@ -1,6 +1,6 @@
 /// What was broken on purpose, what shows that it was, and what could not be tried.
 ///
-/// Owns: these tables. Must never: pass over a fault without evidence, or one that was skipped.
+/// Faults that were skipped or have no evidence are listed too.
 import JSON
 
 struct FaultSection {

@@ -1,6 +1,6 @@
 /// Every finding of every judge, with the calls that belong to it and its address on the page.
 ///
-/// Owns: the order of the judges, the numbers of violations, and the links. Must never: drop a judgement.
+/// The judges are ordered and the violations numbered here.
 import Judges
 
 struct FindingList: Sendable {

@@ -1,6 +1,6 @@
 /// Numbers and values as people read them.
 ///
-/// Owns: separators, units and shortening. Must never: be used for what a program reads back.
+/// Do not use these forms for anything that a program reads back.
 import JSON
 
 enum Format {

@@ -1,6 +1,6 @@
 /// Words that not everybody knows, and what they mean.
 ///
-/// Owns: the short explanations that open on demand. Must never: need knowledge of consensus to be understood.
+/// The explanations open on demand and must assume no knowledge of consensus.
 
 enum Glossary {
     /// A word of the trade; its raw value is what the page shows.

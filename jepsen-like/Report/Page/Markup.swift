@@ -1,7 +1,7 @@
 /// HTML under construction.
 ///
-/// Owns: escaping. What stands literally in the code is HTML; whatever is interpolated is text from somebody else and
-/// is escaped, unless it is `Markup` itself. Must never: take a `String` for HTML by default.
+/// Literal text in the code is HTML. Whatever is interpolated is escaped, unless it is `Markup` itself. A `String` is
+/// never taken for HTML by default.
 
 struct Markup: ExpressibleByStringInterpolation, Sendable {
     let html: String

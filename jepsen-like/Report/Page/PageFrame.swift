@@ -1,6 +1,6 @@
 /// What every page has around its contents.
 ///
-/// Owns: the document, its policy against any network, and the place where script errors show. Must never: refer to
+/// This includes a policy that forbids network access and a place where script errors show. A page must not depend on
 /// another file.
 
 enum PageFrame {

@@ -1,7 +1,6 @@
 /// Kinds of faults and names of judges in plain words.
 ///
-/// Owns: what was done to the cluster, as part of a sentence and as an explanation, and the promise behind the name of
-/// a judge. Must never: hide a kind or a judge that it does not know; these show their names alone.
+/// An unknown fault or judge is still shown, by its name alone.
 
 struct FaultWords {
     /// Continues "while …".

@@ -1,8 +1,7 @@
 /// The JSON that the page draws its charts from.
 ///
-/// Owns: its form, which the script reads: times in microseconds on the clock of the run, calls by column because that
-/// is a third of the size, and repeated texts once. Must never: hold numbers that lose digits in a double; values are
-/// texts.
+/// Times are microseconds on the clock of the run. Calls are stored by column, which takes a third of the size, and
+/// repeated texts are stored once. Values are texts, because a number could lose digits in a double.
 import JSON
 import Judges
 

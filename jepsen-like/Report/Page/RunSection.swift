@@ -1,7 +1,6 @@
 /// How to do the run again, and what it was made of.
 ///
-/// Owns: the command, the header as a table, and the extra texts. Must never: leave out a field of the header that it
-/// does not know.
+/// Every field of the header is shown, even an unknown one.
 import JSON
 
 struct RunSection {

@@ -1,6 +1,6 @@
 /// The run in two sentences, for somebody who knows nothing about it.
 ///
-/// Owns: their words. Must never: call a run good that left a question open.
+/// A run that left a question open is never called good.
 import JSON
 import Judges
 

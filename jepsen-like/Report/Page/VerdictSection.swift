@@ -1,6 +1,6 @@
 /// The table of verdicts: every judge, what it promises, what it looked at and what it found.
 ///
-/// Owns: that table. Must never: show a colour without the word.
+/// A colour always comes with the word that it stands for.
 import JSON
 import Judges
 

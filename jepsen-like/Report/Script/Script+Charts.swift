@@ -1,6 +1,6 @@
 /// The charts over the whole run: faults, durations, rates and leaders.
 ///
-/// Owns: what they draw and what they say of a moment. Must never: react to input.
+/// Input is handled elsewhere.
 
 extension Script {
     static let charts = #"""

@@ -1,8 +1,7 @@
 /// The index page: a filter for its rows, and one figure of the runs that are left as a line, with a mark for each run
 /// that leads to its report.
 ///
-/// Owns: the filter and the trends. Must never: hide a row before anybody typed, or join runs over one without the
-/// figure.
+/// No row is hidden until somebody types. The line breaks at a run that lacks the figure.
 
 extension Script {
     static let index = #"""

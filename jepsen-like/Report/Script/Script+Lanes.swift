@@ -1,6 +1,6 @@
 /// Calls as boxes in one row for each process.
 ///
-/// Owns: the drawing that the timeline and the counter-examples share. Must never: decide which calls are shown.
+/// The timeline and the counter-examples share this drawing, and each chooses the calls to show.
 
 extension Script {
     static let lanes = #"""

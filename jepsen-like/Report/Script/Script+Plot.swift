@@ -1,6 +1,4 @@
 /// What all drawings share: colours, the scale of time, axes and the shades of the faults.
-///
-/// Owns: the drawing area. Must never: know what a chart shows.
 
 extension Script {
     static let plot = #"""

@@ -1,6 +1,6 @@
 /// The run's data in the page, and how its numbers are written.
 ///
-/// Owns: access to the embedded JSON. Must never: put a text of the run into the page as HTML.
+/// A text from the run must never be put into the page as HTML.
 
 extension Script {
     static let values = #"""

@@ -1,6 +1,6 @@
 /// The programs inside the pages, put together from their parts.
 ///
-/// Owns: which parts a page gets, in which order. Must never: contain data; scripts are the same for every run.
+/// They contain no data and are the same for every run.
 
 enum Script {
     static let report = [values, plot, charts, lanes, timeline, page].joined(separator: "\n")

@@ -1,6 +1,6 @@
 /// The report's own parts: verdicts, charts, timeline, counter-examples.
 ///
-/// Owns: their layout. Must never: hide on a phone what a wide screen shows.
+/// A phone must show everything that a wide screen does.
 
 extension Style {
     static let figures = """

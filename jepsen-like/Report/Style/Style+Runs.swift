@@ -1,6 +1,4 @@
 /// The parts that only the page over several runs has.
-///
-/// Owns: its table and trends. Must never: repeat what all pages share.
 
 extension Style {
     static let runs = """

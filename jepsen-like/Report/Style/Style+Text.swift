@@ -1,6 +1,6 @@
 /// Text, tables and controls, from a phone to a wide screen.
 ///
-/// Owns: what both kinds of pages have in common. Must never: fix a width in pixels that a phone does not have.
+/// Both kinds of page share these styles. No fixed width may exceed a phone's screen.
 
 extension Style {
     static let text = """

@@ -1,6 +1,6 @@
 // What a process waits for: points in time by its own clocks, translated to true time.
 //
-// Each wrapper names the clock that its deadline is taken from. Must never: change a duration.
+// Each wrapper names the clock that its deadline is taken from. Durations are never changed.
 #include "internal.h"
 #include <errno.h>
 #include <pthread.h>

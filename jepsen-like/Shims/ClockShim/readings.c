@@ -1,7 +1,6 @@
 // What a process reads from its clocks.
 //
-// Owns: the mapped setting, and the highest reading of each steady clock. Must never: show a steady clock going back,
-// also not in the moment in which its rate is lowered.
+// A steady clock must never go back, even when its rate is lowered, so its highest reading is remembered.
 #include "internal.h"
 #include "SharedPage.h"
 #include <dlfcn.h>

@@ -1,7 +1,7 @@
 // What the harness wants to go wrong: failed and slow syncs, a full disk, short writes.
 //
-// Owns: the countdowns, kept in the shared counters so that a restart of the process goes on with them.
-// Must never: roll dice or take a lock while no fault is set.
+// The countdowns are kept in the shared counters, so that they survive a restart of the process. While no fault is set,
+// this code draws no random number and takes no lock.
 #include "internal.h"
 #include "SharedPage.h"
 #include <limits.h>

@@ -1,9 +1,8 @@
 // Which descriptor leads to which watched file.
 //
 // The table is a hint: the C library closes some descriptors without a call that could be wrapped (closedir), so each
-// use compares the file behind the descriptor with the one in the table.
-// Owns: the table and the list of files. Must never: free a file, for another thread may hold it; they are few, and
-// their inode numbers come back.
+// use compares the file behind the descriptor with the one in the table. Files are never freed, because another thread
+// may hold one; they are few, and their inode numbers are reused.
 #include "internal.h"
 #include <stdlib.h>
 

@@ -2,8 +2,8 @@
 //
 // The first change of a block after a sync saves what was there. A sync ends an epoch of the file: when it succeeds,
 // what was saved in that epoch is forgotten; when it fails, it becomes *lost* and outlives later syncs. Changes made
-// while the sync runs belong to the next epoch already.
-// Owns: the decision what to save and what to forget. Must never: forget a block that no successful sync has covered.
+// while the sync runs belong to the next epoch already. A block must never be forgotten before a successful sync has
+// covered it.
 #include "internal.h"
 #include <stdio.h>
 #include <stdlib.h>

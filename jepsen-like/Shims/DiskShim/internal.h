@@ -1,7 +1,7 @@
 // What the parts of the disk shim know of each other.
 //
-// Order of locks: names, then the table of files, then one file. A file's `sync_lock` comes before its `lock`.
-// Must never: be seen outside the library; a program may have functions of the same names.
+// Order of locks: names, then the table of files, then one file. A file's `sync_lock` comes before its `lock`. These
+// symbols must stay hidden outside the library, because a program may have functions of the same names.
 #pragma once
 #ifndef _GNU_SOURCE
 #define _GNU_SOURCE

@@ -1,8 +1,7 @@
 // The journal of one file in `images/`: opening, appending, changing records in place.
 //
-// Owns: that file. Must never: leave it in a state that the roll-back would read wrongly, at whatever moment the
-// process is killed. So records come before the header that takes them into account, and before the change they
-// describe.
+// The roll-back must read it correctly whenever the process is killed. So records are written before the header that
+// counts them, and before the change that they describe.
 #include "internal.h"
 #include <stdio.h>
 #include <stdlib.h>

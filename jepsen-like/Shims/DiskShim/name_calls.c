@@ -1,8 +1,8 @@
 // Calls that change names: mkdir, link, rename, unlink, rmdir, remove.
 //
 // What is removed or replaced goes to `kept/` instead, until the directory is synced. All of it happens under the lock
-// of the names, so that what was looked at is still so when it is changed. Must never: report another error than the
-// plain call would.
+// of the names, so that what was looked at is still so when it is changed. Each wrapper must report the same error as
+// the plain call would.
 #include "internal.h"
 #include <dirent.h>
 #include <stdio.h>

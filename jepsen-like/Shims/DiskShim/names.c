@@ -1,7 +1,6 @@
 // What the names in the directories were when these were synced last.
 //
-// Owns: the file `names` and what it refers to in `kept/`. Must never: let a file go for good whose removal is not
-// durable.
+// Changes are recorded in the file `names`. A removed file stays in `kept/` until its removal is durable.
 #include "internal.h"
 #include <stddef.h>
 #include <stdio.h>

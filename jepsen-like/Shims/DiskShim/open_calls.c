@@ -1,7 +1,7 @@
 // Calls that open, copy and close descriptors.
 //
-// Must never: let a file appear in the watched directory without a record of its new name, or be emptied without one of
-// its old content.
+// No file may appear in the watched directory without a record of its new name, or be emptied without a record of its
+// old content.
 #include "internal.h"
 #include <stdarg.h>
 #include <string.h>

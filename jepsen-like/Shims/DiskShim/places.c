@@ -1,7 +1,7 @@
 // Where a path leads: which directory, which name in it.
 //
 // The shim works on the directory's descriptor and the name from then on, so a directory that is renamed meanwhile
-// confuses nobody. Must never: say that a place is watched when the call that follows would go elsewhere.
+// confuses nobody. A place must not be reported as watched if the call that follows would go elsewhere.
 #include "internal.h"
 #include <limits.h>
 #include <string.h>

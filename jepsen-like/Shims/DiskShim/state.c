@@ -1,6 +1,6 @@
 // The two directories of the shim: which files are watched, and where everything about them is kept.
 //
-// Owns: the settings from the environment and the lock on the state directory. Must never: run on without its state.
+// Both come from the environment, and the state directory is locked. The shim must not run on without its state.
 #include "internal.h"
 #include "SharedPage.h"
 #include <limits.h>

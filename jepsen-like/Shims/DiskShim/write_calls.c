@@ -1,7 +1,7 @@
 // Calls that write bytes: write, pwrite, writev, pwritev.
 //
-// Owns: the moment of a write: offset, saving, faults and the write itself are one step under the file's lock.
-// Must never: delay writes to anything that is not watched, such as sockets, by more than a look into a table.
+// Finding the offset, saving the old bytes, injecting faults and writing are one step under the file's lock. A write to
+// anything unwatched, such as a socket, may cost only one extra table look-up.
 #include "internal.h"
 #include <limits.h>
 #include <stdint.h>

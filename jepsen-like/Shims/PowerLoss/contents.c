@@ -1,6 +1,6 @@
 // Puts back the bytes of a file: the blocks that were changed since its last sync, and its length.
 //
-// Must never: leave a block with content that it never had, except for zeros where a file was made longer.
+// A block ends up only with content that it once had, or with zeros where the file was made longer.
 #include "internal.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 // Puts back names: undoes creations, renames and removals whose directory was not synced, the latest first.
 //
-// Must never: undo a change and keep a later one that builds on it.
+// If a change is undone, so is every later one that builds on it.
 #include "internal.h"
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 ///
 ///     clock WALL_OFFSET_SECONDS TRUE_SECONDS_SINCE_1970
 ///
-/// Must never: measure a wait with a clock that the shim changes.
+/// Waits must be measured with a clock that the shim does not change.
 
 import Dispatch
 import Foundation

@@ -3,8 +3,8 @@ import Raft
 
 /// Looks at a node after every turn of its core and remembers what must never change over all of them.
 ///
-/// Owns: the invariants over the whole cluster, the memory of the run, and who is told of a `NodeMoment`. Must never: ask
-/// a node for anything that changes it; nor look where nothing happened, which is what keeps long runs quick.
+/// It checks the invariants of the whole cluster and announces each `NodeMoment`, without changing any node. It looks
+/// only where something happened, which keeps long runs quick.
 public final class ClusterWatch: @unchecked Sendable {
     // Sendable: used on the thread that runs virtual time only.
     public private(set) var violations: [String] = []

@@ -2,8 +2,7 @@ import Raft
 
 /// Whole nodes (core, log, lanes, snapshots, state machine) in one process on virtual time.
 ///
-/// Owns: the nodes, the network between them, and the watch over both. Must never: hide a failure; a node that stops
-/// itself is a finding unless a fault that was asked for explains it.
+/// A node that stops itself is reported as a failure, unless a requested fault explains it.
 public final class SimulatedCluster: @unchecked Sendable {
     // Sendable: used on the thread that runs virtual time only.
     public struct Options {

@@ -2,8 +2,7 @@ import Raft
 
 /// What a machine knows of runs, its own and others', and copies of its directory.
 ///
-/// Owns: the simulated form of what `RaftTCP` does when a connection begins. Must never: judge by anything that a real node
-/// could not know.
+/// This simulates what `RaftTCP` does when a connection begins, and may use only what a real node could know.
 struct NodeRuns {
     /// Names the directory.
     var incarnation: UInt64 = 0

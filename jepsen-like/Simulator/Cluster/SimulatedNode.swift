@@ -2,8 +2,7 @@ import Raft
 
 /// One simulated machine: a disk and clocks that outlive crashes, and at most one running process on it.
 ///
-/// Owns: what belongs to the machine, and to the one process that runs on it. Must never: let anything of an ended
-/// process run on.
+/// When a process ends, none of its work may run on.
 public final class SimulatedNode: @unchecked Sendable {
     // Sendable: used on the thread that runs virtual time only.
     struct Running {

@@ -9,7 +9,7 @@ public enum NodeMoment: UInt8, Sendable, CaseIterable {
 
 /// Stands between a node and its state machine and tells what is asked of it. Changes nothing.
 ///
-/// Owns: nothing. Must never: answer in the machine's place, or hold a call back.
+/// It never delays a call or answers in the machine's place.
 final class WatchedMachine: ReplicatedStateMachine, @unchecked Sendable {
     // Sendable: used on the thread that runs virtual time only.
     private let machine: any ReplicatedStateMachine

@@ -1,6 +1,6 @@
 /// Copies of a whole disk, and disks that are put back from them, as an operator does it while the node is stopped.
 ///
-/// Owns: the copy. Must never: bring back what an ended process had open.
+/// Restoring a copy does not bring back what an ended process had open.
 import Raft
 
 extension MemoryDisk {

@@ -1,6 +1,6 @@
 /// What happens to a disk without anybody asking it: an emptied directory, a bit that turned.
 ///
-/// Owns: damage beyond the faults of single operations. Must never: leave a trace that an operator would not find either.
+/// The damage leaves no trace beyond what an operator would find on a real disk.
 import Raft
 
 extension MemoryDisk {

@@ -1,6 +1,7 @@
-/// Directories inside a `MemoryDisk`, for programs beside the log: names with slashes, each directory synced on its own.
+/// Directories inside a `MemoryDisk`, for programs beside the log: names with slashes, each directory synced on its
+/// own.
 ///
-/// Owns: which name is on the platter when. Must never: let a name outlive the directory it is in.
+/// A name never outlives the directory that it is in.
 import Raft
 
 extension MemoryDisk {

@@ -1,7 +1,7 @@
 /// A directory in memory that forgets what was never synced: the twin of `PosixDisk` for tests and the simulator.
 ///
-/// Owns: files with a visible and a durable image, the directory's own unsynced changes, faults on order. Must never:
-/// depend on anything but the calls made and the seeds given.
+/// Each file has a visible and a durable image, the directory has unsynced changes of its own, and faults can be
+/// injected. Its behaviour depends only on the calls made and the seeds given.
 
 import Raft
 import Synchronization

@@ -1,6 +1,6 @@
 /// What can go wrong on a `MemoryDisk`, and what a power cut leaves behind.
 ///
-/// Owns: plain values. Must never: draw from anything but its seed.
+/// All random choices come from the seed.
 import Raft
 
 public struct DiskFault: Hashable, Sendable {

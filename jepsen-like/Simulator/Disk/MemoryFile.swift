@@ -1,7 +1,7 @@
 /// One file of a `MemoryDisk`: what programs see, and what the platter holds.
 ///
-/// Owns: the two images and the set of sectors in which they may differ. Must never: make a byte durable without a sync
-/// (or a power cut's dice).
+/// It tracks the sectors in which the two may differ. A byte becomes durable only by a sync, or by chance in a power
+/// cut.
 import Raft
 
 struct MemoryInode: Sendable {

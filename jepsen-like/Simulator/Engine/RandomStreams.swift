@@ -2,7 +2,7 @@ import Raft
 
 /// One seed, many independent streams: a draw for the network never shifts what the disks or the faults draw.
 ///
-/// Owns: the derivation. Must never: give two purposes the same stream.
+/// No two purposes may share a stream.
 public struct RandomStreams: Sendable {
     public enum Purpose: UInt64, Sendable {
         case topology = 1

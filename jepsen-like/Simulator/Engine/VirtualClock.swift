@@ -2,8 +2,7 @@ import Raft
 
 /// The clocks of one simulated machine. They run a little fast or slow, and the wall clock may be set.
 ///
-/// Owns: the two readings as functions of virtual time. Must never: let the monotonic clock go back, whatever happens to
-/// the wall clock.
+/// Both are functions of virtual time. The monotonic clock never goes back, whatever happens to the wall clock.
 public final class VirtualClock: Clock, @unchecked Sendable {
     // Sendable: used on the thread that runs virtual time only.
     private let time: VirtualTime

@@ -2,8 +2,7 @@ import Raft
 
 /// A lane of a simulated node: work in the order it was submitted, each piece a little later than that.
 ///
-/// Owns: its queue, how long work waits, and the pause of its machine. Must never: run anything once its process has
-/// ended, or let a later piece overtake an earlier one.
+/// The lane pauses with its machine and runs nothing once its process has ended.
 public final class VirtualLane: Lane, @unchecked Sendable {
     // Sendable: used on the thread that runs `time` only.
     private let time: VirtualTime
@@ -105,7 +104,7 @@ public final class VirtualLane: Lane, @unchecked Sendable {
 
 /// How long the lanes of one machine keep work waiting: the speed of its processor and of its disk.
 ///
-/// Owns: the draws for it, from a stream of its own. Must never: share that stream with another machine.
+/// It draws from its own random stream, which no other machine may share.
 public final class LaneLoad: @unchecked Sendable {
     // Sendable: used on the thread that runs virtual time only.
     private var random: SplitMix64

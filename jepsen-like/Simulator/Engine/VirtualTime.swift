@@ -2,8 +2,8 @@ import Raft
 
 /// Virtual time: one heap of events, one thread, one seed. Whole nodes run on it, lanes and all.
 ///
-/// Owns: the order of everything that happens in a simulated run, and the running hash of it. Must never: read a real
-/// clock or a random source of the system; two runs of one seed are the same run.
+/// It orders all events and keeps a running hash of them. It must never read a real clock or system randomness, so that
+/// two runs of one seed are identical.
 public final class VirtualTime: @unchecked Sendable {
     // Sendable: created, filled and run on one thread only; `run` asserts that it is not entered twice.
 

@@ -1,9 +1,9 @@
 import Raft
 
-/// The network between simulated nodes: delays, loses, doubles, reorders, clogs, and cuts links in one direction or both.
+/// The network between simulated nodes: delays, loses, doubles, reorders, clogs, and cuts links in one direction or
+/// both.
 ///
-/// Owns: what is under way, and which links are cut or clogged. Must never: deliver what it was told to drop, or hand a
-/// message to a process that has ended.
+/// It never delivers a message that it was told to drop, or one for a process that has ended.
 public final class VirtualNetwork: @unchecked Sendable {
     // Sendable: used on the thread that runs `time` only.
 

@@ -1,6 +1,4 @@
 /// What a run does to its cluster, as plain values: drawn beforehand, printable, and droppable one by one.
-///
-/// Owns: the vocabulary of faults. Must never: know how any of them is done.
 
 public enum FaultKind: String, Sendable, CaseIterable {
     // Processes.

@@ -28,7 +28,7 @@ public enum Profile: String, Sendable, CaseIterable {
 
 /// Everything that decides a run, drawn from a seed and a profile, or changed by hand to make a failing run smaller.
 ///
-/// Owns: values. Must never: be drawn from while the run goes on.
+/// Nothing is drawn from the plan while the run goes on.
 public struct Plan {
     public var seed: UInt64
     public var profile: Profile

@@ -2,7 +2,7 @@ import Raft
 
 /// What is taken out of a drawn plan by hand: the words of a shrunk failure.
 ///
-/// Owns: values and their form on a command line. Must never: add trouble.
+/// The changes can be given on a command line. They only remove trouble and never add any.
 public struct PlanChanges: Sendable, Equatable {
     public var withoutFaults: [FaultKind] = []
     public var withoutTriggers = false

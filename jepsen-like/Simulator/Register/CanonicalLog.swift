@@ -3,8 +3,8 @@ import Raft
 
 /// The one log of a run: whatever is applied first at an index is what every node must apply there (invariant 17).
 ///
-/// Owns: entries, outcomes and digests by index, told by the machines of all nodes as they apply. A node that crashes and
-/// applies anew tells again, and is held to what it said. Must never: forget, or be asked by a machine.
+/// The machines of all nodes report entries, outcomes and digests as they apply, and never read them back. Nothing is
+/// forgotten, so a node that crashes and applies again is held to what it said before.
 public final class CanonicalLog: @unchecked Sendable {
     // Sendable: used on the thread that runs virtual time only.
     private struct Record {

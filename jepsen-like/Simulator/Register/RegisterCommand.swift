@@ -3,11 +3,11 @@ import Raft
 
 /// The bytes of the register machine's commands and outcomes.
 ///
-/// Owns: two fixed layouts, little-endian. Command (41 bytes): client, sequence, attempt (UInt32 each), session (UInt64),
-/// logged time (Int64, nanoseconds), action (UInt8), key, value, expected (UInt32 each); bytes after it are ballast. The
-/// action's highest bit marks the newer form, which says the same and which builds of feature level 0 cannot read.
-/// Outcome (13 bytes): status (UInt8), index (UInt64), value (UInt32).
-/// Must never: accept an action or status it does not know.
+/// Both layouts are fixed and little-endian. A command (41 bytes) has client, sequence, attempt (UInt32 each), session
+/// (UInt64), logged time (Int64, nanoseconds), action (UInt8), and key, value, expected (UInt32 each); bytes after it
+/// are ballast. The action's highest bit marks the newer form, which says the same and which builds of feature level 0
+/// cannot read. An outcome (13 bytes) has status (UInt8), index (UInt64) and value (UInt32). An unknown action or
+/// status is refused.
 public enum RegisterCommand {
     public static let bytesMin = 41
     private static let outcomeBytes = 13

@@ -3,9 +3,8 @@ import Raft
 
 /// The state machine of the simulator: registers, lists and exactly-once sessions over a few keys, made for speed.
 ///
-/// Owns: the replicated state, its checkpoint, its snapshots. Its storage outlives a crash the way a database without a
-/// sync per transaction does: back to the last checkpoint. Must never: let one node see another's memory; the canonical
-/// log is told, never asked.
+/// After a crash its storage goes back to the last checkpoint, like a database without a sync per transaction. No node
+/// may see another's memory, so the machine reports to the canonical log but never reads it.
 public final class RegisterMachine: ReplicatedStateMachine, @unchecked Sendable {
     // Sendable: used on the thread that runs virtual time only.
 

@@ -3,8 +3,8 @@ import Raft
 
 /// The register machine's state as one run of bytes, for snapshots.
 ///
-/// Owns: the layout, all numbers UInt64 or UInt32 little-endian in the order of `image()`. Must never: leave out what apply
-/// depends on, or accept bytes it would not itself have written.
+/// All numbers are little-endian UInt64 or UInt32, in the order of `image()`. The image must hold everything that apply
+/// depends on. Bytes that this code would not have written are refused.
 extension RegisterState {
     func image() -> [UInt8] {
         var writer = ImageWriter()

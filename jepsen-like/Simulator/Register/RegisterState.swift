@@ -1,10 +1,11 @@
 import Checkers
 import Raft
 
-/// Everything the register machine replicates: keys, sessions, the last configuration, and a digest of how it came to be.
+/// Everything the register machine replicates: keys, sessions, the last configuration, and a digest of how it came to
+/// be.
 ///
-/// Owns: what a command does. Deterministic: time comes from the commands, order from arrays. Must never: apply a request
-/// whose session, or whose place in it, is forgotten; whoever forgets must refuse.
+/// Applying is deterministic: time comes from the commands, and order from arrays. A request must be refused if its
+/// session, or its place in the session, has been forgotten.
 struct RegisterState {
     struct Key {
         var number: UInt32

@@ -2,7 +2,7 @@ import Raft
 
 /// Recognises rare things in messages and state changes.
 ///
-/// Owns: what it has to remember for that. Must never: change anything.
+/// It only observes and never changes the run.
 struct ProbeWatch {
     private var highestTerm: Term = .zero
     private var votesOfTerm: (term: Term, candidates: Set<NodeID>) = (.zero, [])

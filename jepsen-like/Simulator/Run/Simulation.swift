@@ -4,8 +4,7 @@ import Raft
 /// One run of one plan: faults until everything asked is answered, then a healed quorum that has to get on without the
 /// rest.
 ///
-/// Owns: the phases, what faults are under way, the findings. Must never: forgive; what explains a stop is decided where
-/// the fault was made.
+/// No failure is excused here: the code that injects a fault decides whether it explains a node's stop.
 public final class Simulation: @unchecked Sendable {
     // Sendable: used on the thread that runs virtual time only.
     enum Phase { case safety, liveness }

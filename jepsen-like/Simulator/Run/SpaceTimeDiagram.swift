@@ -2,7 +2,7 @@ import Raft
 
 /// The last seconds of a run as a picture: one line down per node, one stroke per message, one mark per change.
 ///
-/// Owns: what it was told within its window. Must never: grow with the length of the run.
+/// Only that window is kept, so memory does not grow with the length of the run.
 public struct SpaceTimeDiagram: Sendable {
     struct Stroke {
         var from: NodeID

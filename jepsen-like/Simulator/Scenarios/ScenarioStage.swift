@@ -3,8 +3,7 @@ import Raft
 
 /// What a scenario plays on: a cluster, clients that wait for their answers, and the history they leave.
 ///
-/// Owns: the cluster and the history. Must never: judge leniently because a script is at work; invariants and checkers
-/// are those of every other run.
+/// Scenarios are held to the same invariants and checkers as every other run.
 final class ScenarioStage: @unchecked Sendable {
     // Sendable: used on the thread that runs virtual time only.
     private final class Box<Value>: @unchecked Sendable {

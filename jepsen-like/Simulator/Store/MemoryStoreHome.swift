@@ -3,12 +3,12 @@ import Simulator
 import StateMachine
 import StoreMachine
 
-/// The product's own store on the disk of a simulated node: SQLite, its write-ahead file, generations and snapshots, all of
-/// it subject to that disk's faults and power cuts.
+/// The product's own store on the disk of a simulated node: SQLite, its write-ahead file, generations and snapshots,
+/// all of it subject to that disk's faults and power cuts.
 ///
-/// Owns: opening it for one life of a process. There is nothing to do at the end of that life but to end it on the disk
+/// No part of the store is mocked. It is opened for one life of a process. To end that life, just end it on the disk
 /// (`MemoryDisk.powerLoss`, `processKill`): what the dead store still holds open fails from then on, and `open` starts
-/// the next life. Must never: stand in for any part of the store.
+/// the next life.
 public final class MemoryStoreHome: MachineHome {
     /// Where the store is on the node's disk; the log has the root to itself.
     public static let directory = "store"

@@ -4,8 +4,8 @@ import Simulator
 
 /// SQLite's calls on an open file, as C functions.
 ///
-/// Owns: the one table of them, made once and never changed, and the translation of errors to SQLite's codes. Must never:
-/// decide anything; `SimulatedSQLiteFile` does.
+/// Their table is made once and never changed. They only forward to `SimulatedSQLiteFile` and translate its errors to
+/// SQLite's codes.
 enum SQLiteFileMethods {
     struct Table: @unchecked Sendable {
         // Sendable: initialised before anybody can see it, and constant from then on.

@@ -5,9 +5,8 @@ import Synchronization
 
 /// The entry of one simulated process in SQLite's list of file systems, and the calls that name a path.
 ///
-/// Owns: the C structures and their memory. SQLite copies nothing, so they live until `unregister`; connections keep
-/// their store's files alive, and those keep this. Must never: let an error of the disk become anything but SQLite's
-/// code for it.
+/// SQLite does not copy the C structures, so they live until `unregister`; connections keep their store's files alive,
+/// and those keep this registration. Every disk error must become SQLite's code for it.
 final class SQLiteRegistration {
     private static let count = Atomic<UInt64>(0)
 

@@ -3,11 +3,12 @@ import Raft
 import Simulator
 import StateMachine
 
-/// One process's view of a `MemoryDisk`: the files of the store, and the SQLite file system (VFS) that reaches the same.
+/// One process's view of a `MemoryDisk`: the files of the store, and the SQLite file system (VFS) that reaches the
+/// same.
 ///
-/// Owns: the registration with SQLite, the locks and the shared memory of this process. All of it ends with the process:
-/// after a kill or a power cut every call fails, so that closing what the dead process left open changes nothing on the
-/// disk. Must never: touch a real file, a real clock or a thread; every operation takes its place in the disk's order.
+/// The registration with SQLite, the locks and the shared memory end with the process. After a kill or a power cut
+/// every call fails, so that closing what the dead process left open changes nothing on the disk. No real file, clock
+/// or thread is used; every operation takes its place in the disk's order.
 public final class SimulatedFileSystem: StoreFiles, @unchecked Sendable {
     // Sendable: used on the thread that runs virtual time only, but for `deinit`, which no other use can overlap.
 

@@ -3,8 +3,8 @@ import Raft
 
 /// A file that SQLite has open on a simulated disk.
 ///
-/// Owns: the handle, the level of its SQLite lock, and its part in the shared memory. Must never: cache a byte; what SQLite
-/// writes is on the disk's unsynced side at once, as with the page cache of a kernel.
+/// It tracks its SQLite lock and its part in the shared memory, but caches nothing: what SQLite writes is on the disk's
+/// unsynced side at once, as with the page cache of a kernel.
 final class SimulatedSQLiteFile {
     /// SQLite gives room for its own part and, behind it, for our reference.
     static let slotBytes = MemoryLayout<sqlite3_file>.stride + MemoryLayout<UnsafeMutableRawPointer>.stride
@@ -164,7 +164,7 @@ extension SimulatedSQLiteFile {
 
 /// The index of one write-ahead log, shared by the connections of one process.
 ///
-/// Owns: the memory. Must never: outlive its users; they hold addresses in it.
+/// Its users hold addresses in it, so it must live exactly as long as they do.
 final class SharedMemory {
     private var pieces: [UnsafeMutableRawPointer] = []
     var users: [SimulatedSQLiteFile] = []

@@ -4,7 +4,7 @@ import StoreMachine
 
 /// What every node applied, by index: one truth for all, against which a store is held at the end.
 ///
-/// Owns: the record and the findings. Must never: take part in anything; the machines it stands before do all the work.
+/// The ledger only records; the machines that it wraps do all the work.
 public final class StoreLedger {
     public private(set) var entries: [CommittedCommand] = []
     public private(set) var findings: [String] = []

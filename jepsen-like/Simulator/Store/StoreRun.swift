@@ -6,7 +6,7 @@ import StoreMachine
 /// One seed of the storage profile: a cluster of whole nodes over the real SQLite store, with crashes, power cuts and
 /// failing disks under a stream of writes; then a calm, in which all must become equal and sound.
 ///
-/// Owns: the faults, the clients, the final judgement. Must never: explain away a stop that no fault asked for.
+/// A stop that no injected fault explains is a failure.
 public final class StoreRun: @unchecked Sendable {
     // Sendable: used on the thread that runs virtual time only.
 

@@ -3,7 +3,7 @@ import StateMachine
 
 /// What other stores push, over the same few ids and titles, with clocks that run apart; and how far they were told.
 ///
-/// Owns: their mix. Must never: depend on what the store holds.
+/// The commands must not depend on what the store holds.
 extension StoreWorkload {
     mutating func push() -> PushCommand {
         var command = PushCommand(

@@ -2,10 +2,10 @@ import JSON
 import Raft
 import StateMachine
 
-/// Commands of feature level 2, over the same few ids and titles: links between them, policies that come and go, actions
-/// that wait, an archive that fills and empties.
+/// Commands of feature level 2, over the same few ids and titles: links between them, policies that come and go,
+/// actions that wait, an archive that fills and empties.
 ///
-/// Owns: their mix, in which every type and most refusals occur. Must never: depend on what the store holds.
+/// Every type of command and most refusals occur. The commands must not depend on what the store holds.
 extension StoreWorkload {
     private static let namespaces = ["global", "team", "team/a", "team/a/b", "team-b"]
     private static let callers = ["ada", "bob", "cyd"]

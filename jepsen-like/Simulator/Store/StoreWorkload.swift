@@ -4,7 +4,7 @@ import StateMachine
 /// Commands for the product's store, drawn from a seed: few ids and titles, so that they meet each other; retries under
 /// keys used before; conditions that hold and conditions that do not.
 ///
-/// Owns: the mix. Must never: depend on anything but the seed and how often it was asked.
+/// A command depends only on the seed and on how many were drawn before it.
 public struct StoreWorkload: Sendable {
     private static let baseNanoseconds: Int64 = 1_767_225_600_000_000_000
     private static let words = [

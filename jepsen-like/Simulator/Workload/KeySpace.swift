@@ -3,10 +3,10 @@ import Raft
 
 /// Which keys are in use, and when a key has seen enough.
 ///
-/// Keys are short-lived, because the search for a linearization grows with what is open on one key, and because retiring
-/// them keeps the state machine small however long a run is.
+/// Keys are short-lived, because the search for a linearization grows with what is open on one key, and because
+/// retiring them keeps the state machine small however long a run is.
 ///
-/// Owns: one live key per slot. Must never: go back to an earlier key.
+/// Each slot has one live key and never goes back to an earlier one.
 struct KeySpace {
     struct Live {
         var key: UInt32

@@ -3,8 +3,8 @@ import Raft
 
 /// One client: a plain state machine that says what it wants next and hears what became of it.
 ///
-/// Owns: its session, its sequence, the one operation it has under way. Must never: use a sequence for two requests, or
-/// call a request answered that was not.
+/// It has a session and one operation under way at a time. It never uses a sequence number for two requests, or reports
+/// an unanswered request as answered.
 struct VirtualClient {
     enum Wish {
         case request(Request)

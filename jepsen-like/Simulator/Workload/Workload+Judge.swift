@@ -3,7 +3,7 @@ import Raft
 
 /// The judgement at the end of a run: every checker over the same history.
 ///
-/// Owns: which checkers run. Must never: let a doubt pass for a verdict, or one checker speak for another.
+/// An undecided check is not a pass, and no checker stands in for another.
 extension Workload {
     /// - Parameter log: what the machines of the run applied.
     public func judge(_ log: CanonicalLog) -> Verdict {

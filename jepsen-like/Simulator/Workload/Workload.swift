@@ -3,8 +3,8 @@ import Raft
 
 /// The clients of one run and all they saw.
 ///
-/// Owns: the clients, the history, the budget. Every request is asked for, with one session and sequence, until it is
-/// answered, for ever if need be. Must never: call a request failed that may have happened, or look into a node.
+/// Every request is repeated under the same session and sequence until it is answered, for ever if need be. A request
+/// that may have happened never counts as failed. Clients never look inside a node.
 public final class Workload: @unchecked Sendable {
     // Sendable: used on the thread that runs virtual time only.
     public struct Statistics: Sendable, Equatable {

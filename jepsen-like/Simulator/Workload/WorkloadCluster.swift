@@ -3,8 +3,8 @@ import Raft
 
 /// What the clients of a run need from whoever runs the nodes.
 ///
-/// Owns: the border between workload and engine. Everything happens on the thread that runs virtual time. Clients sit
-/// beside the nodes: asking costs no time and is never lost on the way; only nodes fail.
+/// Everything happens on the thread that runs virtual time. Clients sit beside the nodes, so a request takes no time
+/// and is never lost on the way; only nodes fail.
 public protocol WorkloadCluster: AnyObject {
     /// The nodes a client may turn to now, running or not; never empty. When faults are over for only some of the nodes,
     /// these are the ones.

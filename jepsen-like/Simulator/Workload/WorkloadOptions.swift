@@ -3,7 +3,7 @@ import Raft
 
 /// How much the clients of one run ask, of what, and how often.
 ///
-/// Owns: plain numbers, drawn from a seed or set by hand. Must never: depend on anything but the seed.
+/// All random choices come from the seed.
 public struct WorkloadOptions: Sendable {
     public var clients = 4
     /// Requests of all clients together; each is asked until it is answered. Opening sessions and the reads at the end

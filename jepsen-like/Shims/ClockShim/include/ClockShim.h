@@ -21,5 +21,5 @@
 // - Times of files, and whatever passes by the C library: the futex call, io_uring, programs without a dynamic C
 //   library, readings straight from the kernel's shared page.
 //
-// Owns: the calls that it wraps. Must never: change anything while the setting is zero.
+// While the setting is zero, the shim changes nothing.
 #pragma once

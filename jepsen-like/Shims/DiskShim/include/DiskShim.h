@@ -29,6 +29,6 @@
 // of fallocate are refused, copy_file_range and sendfile into a watched file too; callers have to have another way
 // anyway. A file that was removed shows one link until its directory is synced.
 //
-// Owns: the calls that it wraps. Must never: change what a program sees when no fault is set, or write to a watched
-// file anything but what the program wrote.
+// While no fault is set, the shim must not change what a program sees. It writes to a watched file only what the
+// program wrote.
 #pragma once

@@ -4,7 +4,7 @@
 // is as a machine could find it after losing its power, the shim's journal is empty, and the process can be started
 // again with the same two directories.
 //
-// Owns: the roll-back. Must never: touch anything that was synced, or run while the process lives.
+// The roll-back must not touch anything that was synced, or run while the process lives.
 #pragma once
 #include <stddef.h>
 #include <stdint.h>

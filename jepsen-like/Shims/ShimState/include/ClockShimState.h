@@ -4,8 +4,8 @@
 // bits in the byte order of the machine. Without the variable the shim passes every call on.
 //
 // A clock that truly stands at `t` shows  t + offset + (t - anchor) * rate / 1e9,  where the anchor is what it truly
-// showed when the setting was written. All zero is the truth.
-// Owns: this format and its arithmetic. Must never: let a monotonic clock of a running process go back.
+// showed when the setting was written. All zero is the truth. A monotonic clock of a running process must never go
+// back.
 #pragma once
 #include <stdint.h>
 

@@ -6,8 +6,7 @@
 //   kept/SEQUENCE    the file or directory that this change removed or replaced
 //
 // Everything is written with plain writes before the change that it describes, so it is whole whenever the process is
-// killed. Numbers have the byte order of the machine.
-// Owns: the formats and the reading of records. Must never: believe a record that was cut off by the kill.
+// killed. Numbers have the byte order of the machine. A record that was cut off by the kill is ignored.
 #pragma once
 #include <stddef.h>
 #include <stdint.h>

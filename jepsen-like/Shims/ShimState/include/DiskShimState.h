@@ -11,8 +11,8 @@
 //   lock       locked with flock by the process that runs under the shim, and by the roll-back
 //   images/, names, kept/   what a power loss would undo, see DiskJournal.h
 //
-// Both structures are words of 64 bits in the byte order of the machine. All of it outlives SIGKILL of the process.
-// Owns: these formats. Must never: need more from the harness than the calls below.
+// Both structures are words of 64 bits in the byte order of the machine. All of it outlives SIGKILL of the process. The
+// harness needs only the calls below.
 #pragma once
 #include <stdint.h>
 

@@ -1,7 +1,7 @@
 // One page of memory that processes share through a file, and settings in it that change as a whole.
 //
-// Owns: the mapping and the way a group of words is published. Must never: block a reader for long, or let one act on
-// half of a change. What stands in the page outlives every process that maps it.
+// A reader is never blocked for long and never acts on half of a change. The contents outlive every process that maps
+// the page.
 #pragma once
 #include <stddef.h>
 #include <stdint.h>

@@ -27,10 +27,10 @@ public enum Promise: String, CaseIterable, Sendable {
     case votes
 }
 
-/// Holds each entry of a log against what people were promised. Replicas that agree prove nothing here: all of them may have
-/// forgotten the same.
+/// Holds each entry of a log against what people were promised. Replicas that agree prove nothing here: all of them may
+/// have forgotten the same.
 ///
-/// Owns: the rules, written from the promises and not from the code that keeps them. Must never: ask the store why.
+/// The rules are written from the promises, not from the code that keeps them, and never ask the store for its reasons.
 public struct PromiseJudge {
     /// A clock may be off by an hour before what destroys by time has to notice.
     private static let toleranceNanoseconds: Int64 = 2 * 3_600 * 1_000_000_000

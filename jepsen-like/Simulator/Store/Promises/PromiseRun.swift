@@ -3,13 +3,13 @@ import Simulator
 import StateMachine
 import StoreMachine
 
-/// One store as people use it while clocks are wrong: lives that they set, policies, actions that wait, requests that are
-/// repeated; and a judge that remembers what each of them was promised.
+/// One store as people use it while clocks are wrong: lives that they set, policies, actions that wait, requests that
+/// are repeated; and a judge that remembers what each of them was promised.
 ///
-/// At feature level 2 the store keeps the rules of its first release, which break every one of these promises: so the judge
-/// shows what it can find.
+/// At feature level 2 the store keeps the rules of its first release, which break every one of these promises: so the
+/// judge shows what it can find.
 ///
-/// Owns: the mix. Must never: ask for what nobody would expect to be kept.
+/// The run demands only what a user would expect to be kept.
 public struct PromiseRun {
     private static let namespaces = ["open", "approved", "voted", "strict"]
     private static let agents = ["ada", "bob", "cyd"]

@@ -4,7 +4,7 @@ import StateMachine
 
 /// Three nodes' clocks, right or wrong by minutes to years, for seconds or for ever.
 ///
-/// Owns: what time it is, and what each node believes. Must never: let two wrong clocks agree: nobody could know then.
+/// Two wrong clocks must never agree, because then nobody could tell that they are wrong.
 struct PromiseWorld {
     enum Trouble: CaseIterable {
         case none, one, oneForMoments, most

@@ -1,7 +1,7 @@
 /// What the bugs of `StoreMutant` do where leaving out a line is not enough.
 ///
-/// Owns: the wrong work. Must never: run unless its mutant is chosen, or
-/// end the process: a node with a bug has to go on, or no client could notice.
+/// This code runs only when its mutant is chosen. It must not end the process: a node with a bug has to go on, or no
+/// client could notice.
 enum StoreFaults {
     /// M27. The snapshot stays a sound database at the same position.
     static func removeSessions(fromSnapshot path: String, files: any StoreFiles) throws(StoreError) {

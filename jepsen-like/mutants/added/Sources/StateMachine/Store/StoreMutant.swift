@@ -1,8 +1,7 @@
 /// Bugs of the store to inject on purpose, one at a time, to prove that clients and their judges would notice them.
 ///
-/// Owns: the list and the switch; what a bug needs beyond a line left out is in `StoreFaults.swift`. Numbers are those of
-/// the project's mutation plan, as in the list of the consensus core (`Mutant`), which cannot be seen from here.
-/// Must never: change anything while no mutant is chosen.
+/// Nothing changes while no mutant is chosen. What a bug needs beyond a line left out is in `StoreFaults.swift`. The
+/// numbering is shared with the list of the consensus core (`Mutant`), which cannot be seen from here.
 
 public struct StoreMutant: Sendable, CustomStringConvertible {
     public let number: Int
