@@ -59,7 +59,7 @@ public struct RPCMessage: Sendable {
         rpcVersion = version
     }
 
-    /// JavaScript writes half of a surrogate pair where it cuts a text. Its call would wait for ever for a reply with its id.
+    /// JavaScript writes half of a surrogate pair where it cuts a text. Its call waits for a reply with its id.
     private static func id(despiteHalfCharactersIn bytes: [UInt8]) -> JSONValue? {
         var plain = bytes
         for place in bytes.indices.dropFirst() where bytes[place] == UInt8(ascii: "u") {
