@@ -294,3 +294,25 @@ void page_sums_truncate(struct page_sums *sums, int64_t size) {
     }
     pthread_mutex_unlock(&sums->lock);
 }
+
+int mneme_page_sums_take(const char *path) {
+    enum { PAGE_BYTES_MAX = 65536, PAGE_SIZE_OFFSET = 16 };
+    int descriptor = open(path, O_RDONLY | O_CLOEXEC);
+    if (descriptor < 0) return errno;
+    struct page_sums *sums = page_sums_join(path);
+    unsigned char *page = malloc(PAGE_BYTES_MAX), field[2] = {0};
+    int error = sums && page ? transfer(descriptor, field, sizeof field, PAGE_SIZE_OFFSET, 0) : ENOMEM;
+    // The field is big-endian, and 1 stands for the largest size (https://sqlite.org/fileformat.html).
+    int page_bytes = field[1] == 1 ? PAGE_BYTES_MAX : field[0] << 8;
+    off_t end = lseek(descriptor, 0, SEEK_END);
+    if (!error && (page_bytes == 0 || end < 0)) error = EINVAL;
+    for (off_t offset = 0; !error && offset + page_bytes <= end; offset += page_bytes) {
+        error = transfer(descriptor, page, (size_t)page_bytes, offset, 0);
+        if (!error) page_sums_learn(sums, page, page_bytes, offset);
+    }
+    if (!error) error = page_sums_save(sums, 1);
+    if (sums) page_sums_leave(sums);
+    free(page);
+    close(descriptor);
+    return error;
+}

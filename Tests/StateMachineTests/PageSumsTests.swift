@@ -25,8 +25,8 @@ import Testing
     private static func databasePath(_ test: TestStore) -> String { test.directory.path + "/generation-1/state.db" }
 
     /// Turns one bit of the needle's letters, wherever it stands.
-    private static func damage(_ test: TestStore, keepsTime: Bool) throws {
-        let path = databasePath(test)
+    private static func damage(_ test: TestStore, keepsTime: Bool, generation: Int = 1) throws {
+        let path = test.directory.path + "/generation-\(generation)/state.db"
         var bytes = try Data(contentsOf: URL(fileURLWithPath: path))
         var status = stat()
         try #require(stat(path, &status) == 0)
@@ -44,6 +44,22 @@ import Testing
             _ = try test.memory("m150")
         }
         #expect(error?.isDamage == true, "\(String(describing: error))")
+        #expect(error?.description.contains("changed a page since it was written") == true)
+    }
+
+    @Test func `a turned bit is found in a snapshot that was installed and never read`() throws {
+        let (source, target) = try (Self.written(), TestStore())
+        try source.reopen()
+        let snapshot = try source.store.prepareSnapshot()().get()
+        let path = target.store.incomingSnapshotPath(identifier: 7)
+        try withExtendedLifetime(source) { try FileManager.default.copyItem(atPath: snapshot.path, toPath: path) }
+        try target.store.install(snapshotPath: path, index: snapshot.index, term: snapshot.term)
+        target.store.close()
+        try Self.damage(target, keepsTime: true, generation: 2)
+        let error = #expect(throws: StoreError.self) {
+            try target.reopen()
+            _ = try target.memory("m150")
+        }
         #expect(error?.description.contains("changed a page since it was written") == true)
     }
 

@@ -34,6 +34,10 @@ int mneme_page_sums_register(void);
 /// The number, from 1, of the last page that this thread found changed; 0 when there was none.
 long long mneme_page_sums_changed_page(void);
 
+/// Writes the sums of all pages of a database that came as a whole file. SQLite must not have it open, because closing a
+/// descriptor drops the locks of the process. @return an errno, or 0.
+int mneme_page_sums_take(const char *path);
+
 /// Why the sums of the open database at `path` were not written the last time. @return an errno, or 0.
 int mneme_page_sums_error(const char *path);
 

@@ -55,6 +55,11 @@ public struct PosixStoreFiles: StoreFiles {
         PosixStoreFiles().freeBytes(path).map { "\($0) bytes" } ?? "an unknown number of bytes"
     }
 
+    public func takePageSums(_ path: String) throws(StoreError) {
+        let code = mneme_page_sums_take(path)
+        if code != 0 { throw Self.failure("take the page sums of \(path)", code) }
+    }
+
     public func pageSumsProblem(_ path: String) -> String? {
         let code = mneme_page_sums_error(path)
         guard code != 0 else { return nil }

@@ -179,6 +179,8 @@ struct SnapshotInstall {
         try directory.files.syncFile(snapshotPath)
         try directory.files.move(snapshotPath, to: directory.databasePath(number))
         try installed.write(generationPath: directory.generationPath(number), files: directory.files)
+        // A page without its sum could change unseen, and reach every node with the next snapshot.
+        try directory.files.takePageSums(directory.databasePath(number))
         try reached(.fileMoved)
         try directory.files.syncDirectory(directory.generationPath(number))
         try reached(.fileSynced)

@@ -68,6 +68,7 @@ public final class SimulatedFileSystem: StoreFiles, @unchecked Sendable {
 
     // A disk without power does not tell.
     public func freeBytes(_ path: String) -> UInt64? { try? disk.freeBytes() }
+    public func takePageSums(_ path: String) {}
     public func pageSumsProblem(_ path: String) -> String? { nil }
 
     // MARK: directories
