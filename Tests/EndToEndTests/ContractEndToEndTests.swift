@@ -142,7 +142,8 @@ import Testing
                         headers: step.agent.map { [.init("X-Agent-Id", $0)] } ?? [],
                         body: step.body.map { Array(filled($0).utf8) }),
                     to: place % nodes, timeoutMilliseconds: 20_000)
-                let text = answer.response.bodyText
+                var text = answer.response.bodyText
+                if step.target.hasSuffix("export") { text = try ordered(export: text) }
                 #expect(answer.response.status == step.status, "\(nodes) nodes, \(step.method) \(step.target): \(text)")
                 if let keep = step.keep {
                     let value = keep.path.reduce(try JSONValue.parse(text)) { $0[$1] ?? .null }
@@ -153,6 +154,17 @@ import Testing
             }
         }
         return found
+    }
+
+    /// These lists come in the order of their ids, which are random.
+    private static func ordered(export text: String) throws -> String {
+        var document = try #require(try JSONValue.parse(text).objectValue)
+        for (list, key) in ["archived": "title", "pending": "status"] {
+            let rows = try #require(document[list]?.arrayValue)
+            func name(_ row: JSONValue) -> String { row[key]?.stringValue ?? "" }
+            document[list] = .array(rows.sorted { name($0) < name($1) })
+        }
+        return document.text
     }
 
     private static func normal(_ text: String, _ names: inout [String: String]) -> String {

@@ -168,7 +168,8 @@ struct Person {
     func `without a server, commands and agents share one store`() async throws {
         try await Person.run { person in
             #expect(
-                try await person.agent([RealCluster.executable, "store", "-T", "t", "-c", "c"]).ended() == .code(0))
+                try await person.agent([RealCluster.executable, "store", "-n", "n", "-T", "t", "-c", "c"]).ended()
+                    == .code(0))
             let stats = try await person.agent().call("stats")
             #expect(stats["total"] == 1)
         }
