@@ -45,6 +45,7 @@ public struct APIRequest: Sendable {
     public var bodyExceedsLimit: Bool
     /// nil for a request that came by no connection.
     public var client: ClientPresence?
+    public var source = RequestSource()
 
     public init(
         method: String, path: String, rawQuery: String? = nil, headers: APIHeaders = APIHeaders(), body: [UInt8] = [],

@@ -4,6 +4,7 @@
 /// it still arrives. Everything here runs on the listener's event loop.
 import NIOCore
 import NIOHTTP1
+import TLS
 
 final class ServerConnection: ChannelDuplexHandler {
     typealias InboundIn = HTTPServerRequestPart
@@ -42,6 +43,7 @@ final class ServerConnection: ChannelDuplexHandler {
     private let set: ConnectionSet
     let presence = ClientPresence()
     private var context: ChannelHandlerContext?
+    private var source = RequestSource()
     private var input = Input.head
     private var output = Output.none
     private var queued = CircularBuffer<Arrival>(initialCapacity: 2)
@@ -86,6 +88,10 @@ final class ServerConnection: ChannelDuplexHandler {
 
     func channelActive(context: ChannelHandlerContext) {
         self.context = context
+        // A socket that was reset may have no address any more, and must not pass for a Unix socket.
+        if set.options.socketPath == nil {
+            source = RequestSource(address: context.remoteAddress?.ipAddress ?? "unknown")
+        }
         inputDeadline = .now() + .seconds(set.options.headTimeoutSeconds)
         set.add(self)
         if set.isStopping { close() }
@@ -103,6 +109,10 @@ final class ServerConnection: ChannelDuplexHandler {
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if let tls = event as? TLSEstablished {
+            source.isEncrypted = true
+            source.certificate = tls.clientFingerprint.map { .init(fingerprint: $0, isListed: true) }
+        }
         guard case ChannelEvent.inputClosed = event else { return }
         hasInputEnded = true
         arrived(.end)
@@ -146,6 +156,7 @@ final class ServerConnection: ChannelDuplexHandler {
     private func begin(_ head: HTTPRequestHead) {
         let facts = RequestHead(head, client: presence)
         (request, framing, input, lastProgress) = (facts.request, facts.framing, .body, .now())
+        request.source = source
         inputDeadline = lastProgress + .seconds(set.options.bodyTimeoutSeconds)
         guard facts.hasOneHost else { return refuse(.text(400, "a request of HTTP/1.1 has exactly one Host header")) }
         if facts.declaredBytes > set.options.bodyBytesMax {
