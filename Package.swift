@@ -44,6 +44,8 @@ let package = Package(
         .target(name: "JSON"),
         // Times and texts as people type and save them; for every surface and for files.
         .target(name: "Intake"),
+        // What agents sign of a memory; for the store and for clients.
+        .target(name: "Signing", dependencies: ["COpenSSL", "Intake", "JSON"]),
         .target(name: "RaftCore", path: "Sources/Raft/Core"),
         .target(
             name: "Raft",
@@ -63,7 +65,7 @@ let package = Package(
         .target(name: "VectorIndex", dependencies: ["CVectorKernels", "CChecksum"]),
         .target(
             name: "StateMachine",
-            dependencies: ["CSQLite", "CPageSums", "COpenSSL", "Intake", "JSON", "VectorIndex", "Failpoint"]),
+            dependencies: ["CSQLite", "CPageSums", "COpenSSL", "Intake", "JSON", "Signing", "VectorIndex", "Failpoint"]),
         // Texts to vectors, before the log.
         .target(name: "Embedding", dependencies: ["CTensorKernels", "COpenSSL", "JSON"]),
         // One HTTP connection, for clients and for nodes that speak to other stores.
@@ -145,7 +147,7 @@ let package = Package(
         .target(
             name: "Harness",
             dependencies: [
-                "Client", "ClusterTools", "Drills", "JSON", "Judges", "Report", "ShimState", "PowerLoss",
+                "Client", "ClusterTools", "Drills", "JSON", "Judges", "Report", "ShimState", "PowerLoss", "Signing",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),

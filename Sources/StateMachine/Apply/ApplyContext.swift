@@ -19,12 +19,19 @@ final class ApplyContext {
     var changeCounters: ChangeCounters?
     var peerStanding = PeerStanding()
     var agreedTime = AgreedTime()
+    var keys = KeyRing()
+    var publishedKeys: PublishedKeys?
+    /// No key with a subscription ends before this time.
+    var subscriptionsCheckNanoseconds = Int64.min
+    /// The key, signature and message that were last found to fit, because one write asks several times.
+    var lastValidSignature: [[UInt8]] = []
     /// What came with the command being applied.
     private(set) var vectors: TextVectors?
     /// Who asked for it, as far as anybody said.
     var caller: String?
     /// What its request says beyond the command.
     var terms = CommandTerms()
+    var admission = Admission()
     /// Whether what is being stored is told to subscribers.
     var isAnnounced = false
     /// The other store that told of what is being applied.
@@ -58,6 +65,7 @@ final class ApplyContext {
         subscriptionsCount = try database.integer("SELECT count(*) FROM subscriptions")
         deliveriesCount = try database.integer("SELECT count(*) FROM deliveries")
         vectorsCount = try database.integer("SELECT count(*) FROM vectors")
+        if meta.hasKeys { keys = try KeyRing(database, index: index) }
         try countChanges()
     }
 
@@ -106,6 +114,7 @@ final class ApplyContext {
             configuration = try keep(configuration: entry.command)
             try migrate(toLevel: level)
             if level >= FeatureLevel.rules, !meta.hasRules { try addRuleTables() }
+            if level >= FeatureLevel.keys, !meta.hasKeys { try addKeyTables() }
             outcome = OutcomeCodec.encode(.none)
         } else if entry.command.isEmpty {
             try digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)
@@ -154,19 +163,25 @@ final class ApplyContext {
 
     /// Writes what is kept once per transaction: the full-text index and the counters.
     func finishBatch() throws(StoreError) {
+        publishedKeys?.advance(to: keys)
         try writeText()
         try meta.write(statements.updateMeta)
     }
 
     private func execute(_ envelope: CommandEnvelope) throws(StoreError) -> [UInt8] {
         try expireOutcomes()
+        try endSubscriptionsOfEndedKeys()
         vectors = database.hasStandIn(for: .vectors) ? nil : envelope.vectors
         caller = envelope.caller
         terms = envelope.terms ?? CommandTerms()
         defer {
             vectors = nil
             caller = nil
+            admission = Admission()
         }
+        if envelope.credential != nil { try require(level: FeatureLevel.keys) }
+        // This comes before the kept outcomes, which a revoked key may not read either.
+        guard admit(envelope) else { return OutcomeCodec.encode(.refused(.notAdmitted, detail: "")) }
         if envelope.terms != nil { try require(level: FeatureLevel.rules) }
         guard let idempotency = envelope.idempotency else { return try outcome(of: envelope.command) }
         let owned = meta.hasRules ? idempotency.owned(by: envelope) : idempotency

@@ -67,6 +67,7 @@ extension ApplyContext {
                 .optional(detail ?? (isAnnounced && kind == .stored ? Change.announced : nil)),
                 bytes.map { .blob($0) } ?? .null,
             ])
+        if counters.place == 0 { try noteAsker() }
         counters.place += 1
         counters.count += 1
         counters.beforeBytes += Int64(bytes?.count ?? 0)
@@ -109,6 +110,7 @@ extension ApplyContext {
     }
 
     private func noteRemoved(through number: Int64) throws(StoreError) {
+        try forgetAskers(before: number)
         let values: [Value] = [.integer(1), .integer(number)]
         if try row("SELECT 1 FROM changes_removed", [], { _ in true }) == nil {
             try insert(.changesRemoved, values)

@@ -42,6 +42,7 @@ extension ApplyContext {
     }
 
     func insert(_ memory: Memory, as kind: ChangeKind = .stored) throws(StoreError) {
+        let memory = try sealed(memory, over: nil)
         let row = meta.nextRow
         meta.nextRow += 1
         let tagsText = TagsText.encode(memory.tags)
@@ -61,6 +62,7 @@ extension ApplyContext {
 
     func write(_ memory: Memory, over existing: MemoryRow) throws(StoreError) {
         let old = existing.memory
+        let memory = try sealed(memory, over: old)
         let tagsText = TagsText.encode(memory.tags)
         let moved = !memory.namespace.hasSameBytes(as: old.namespace) || !memory.title.hasSameBytes(as: old.title)
         let textChanged =

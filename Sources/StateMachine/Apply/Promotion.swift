@@ -48,6 +48,7 @@ extension ApplyContext {
         guard ancestors.contains(where: { $0.hasSameBytes(as: target) }) else {
             return .refused(.notAnAncestor, detail: memory.namespace)
         }
+        if let refusal = try refusal(ofUnsignedIn: target) { return refusal }
         if try isLifeSet(id: memory.id, end: memory.expiresAt) { terms.setLives = [command.cloneID] }
         let outcome = try store(
             StoreCommand(

@@ -51,7 +51,7 @@ enum PushMerge {
         merged.accessCount = max(stored.accessCount, incoming.accessCount)
         merged.tier = Tier.merged(existing: stored.tier, incoming: incoming.tier)
         merged.expiresAt = merged.tier == .long ? nil : expiry(incoming, stored, isNewer: isNewer)
-        return merged
+        return merged.keepingSeal(of: stored)
     }
 
     /// v0.6.3 takes whichever arrived last, so two stores can swap their values for ever. Here the newer row's counts, and

@@ -37,6 +37,8 @@ public enum Command: Hashable, Sendable {
     case mergeRows(MergeRowsCommand)
     case migrateRows(MigrateRowsCommand)
     case moveIn(MoveInCommand)
+    case key(KeyCommand)
+    case signer(SignerCommand)
 
     func accept<Visitor: CommandVisitor>(_ visitor: inout Visitor) throws(Visitor.Failure) -> Visitor.Answer {
         switch self {
@@ -73,6 +75,8 @@ public enum Command: Hashable, Sendable {
         case .mergeRows(let body): try visitor.visit(body)
         case .migrateRows(let body): try visitor.visit(body)
         case .moveIn(let body): try visitor.visit(body)
+        case .key(let body): try visitor.visit(body)
+        case .signer(let body): try visitor.visit(body)
         }
     }
 
@@ -111,5 +115,7 @@ public enum Command: Hashable, Sendable {
         CommandDecoder(Command.mergeRows),
         CommandDecoder(Command.migrateRows),
         CommandDecoder(Command.moveIn),
+        CommandDecoder(Command.key),
+        CommandDecoder(Command.signer),
     ]
 }

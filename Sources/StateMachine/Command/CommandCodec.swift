@@ -33,7 +33,9 @@ public enum CommandCodec {
     /// asks; the shorter forms are in `BaselineVersions`.
     static let withCaller: UInt8 = 4
     /// This version has terms behind the name.
-    public static let version: UInt8 = 5
+    static let withTerms: UInt8 = 5
+    /// This version has a credential behind the name, and may have terms behind that.
+    public static let version: UInt8 = 6
 
     /// - Note: encoding checks nothing. A proposer calls `check` first: a committed command that cannot be decoded
     ///   stops every node.
@@ -49,6 +51,10 @@ public enum CommandCodec {
         if found >= withCaller {
             writer.optional(envelope.vectors) { $1.write(to: &$0) }
             writer.optionalText(envelope.caller)
+            if let credential = envelope.credential {
+                credential.write(to: &writer)
+                writer.byte(envelope.terms == nil ? 0 : 1)
+            }
             envelope.terms?.write(to: &writer)
         } else {
             envelope.vectors?.write(to: &writer)
@@ -59,8 +65,9 @@ public enum CommandCodec {
 
     /// The least that can say it, so that what an earlier build proposed keeps its bytes.
     private static func version(of envelope: CommandEnvelope) -> UInt8 {
+        if envelope.credential != nil { return version }
         let level = envelope.featureLevel
-        if level >= FeatureLevel.changes { return envelope.terms == nil ? withCaller : version }
+        if level >= FeatureLevel.changes { return envelope.terms == nil ? withCaller : withTerms }
         return BaselineVersions.least(level: level, hasVectors: envelope.vectors != nil)
     }
 
@@ -96,7 +103,9 @@ public enum CommandCodec {
         } else if found == BaselineVersions.withVectors {
             vectors = try TextVectors(from: &reader)
         }
-        let terms = found == version ? try CommandTerms(from: &reader) : nil
+        let credential = found == version ? try Credential(from: &reader) : nil
+        let hasTerms = found == version ? try reader.bool("terms") : found == withTerms
+        let terms = hasTerms ? try CommandTerms(from: &reader) : nil
         let kindOffset = reader.offset
         let kindByte = try reader.byte("command type")
         guard let decoder = CommandDecoder.byNumber[Int(kindByte)],
@@ -113,6 +122,7 @@ public enum CommandCodec {
         var envelope = CommandEnvelope(
             timeNanoseconds: time, idempotency: idempotency, command: command, vectors: vectors, caller: caller)
         envelope.terms = terms
+        envelope.credential = credential
         // One command has one form: equal commands are equal bytes.
         guard version(of: envelope) == found else {
             throw CodecError(message: "command version \(found) is not the least that can say this", offset: 0)

@@ -7,10 +7,12 @@ public struct CommandEnvelope: Hashable, Sendable {
     public var command: Command
     /// These belong to the texts that the command may write, as far as they were computed before it was proposed.
     public var vectors: TextVectors?
-    /// Who asks, for policies and the stream of changes; nothing attests it. nil: what the command itself says.
+    /// Who asks, for policies and the stream of changes; only a key attests it. nil: what the command itself says.
     public var caller: String?
     /// nil: there are none, or the proposer had not reached feature level 4.
     public var terms: CommandTerms?
+    /// nil: a node asks by itself, or the proposer knew of no key.
+    public var credential: Credential?
     public init(
         timeNanoseconds: Int64, idempotency: Idempotency? = nil, command: Command, vectors: TextVectors? = nil,
         caller: String? = nil
@@ -24,6 +26,7 @@ public struct CommandEnvelope: Hashable, Sendable {
 
     /// The level of the cluster from which on it may be proposed.
     public var featureLevel: UInt16 {
+        if credential != nil { return FeatureLevel.keys }
         if terms != nil { return max(command.featureLevel, FeatureLevel.rules) }
         let least = caller != nil ? FeatureLevel.changes : vectors != nil ? FeatureLevel.baseline : 0
         return max(command.featureLevel, least)

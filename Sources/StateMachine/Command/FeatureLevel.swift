@@ -8,6 +8,8 @@ public enum FeatureLevel {
     public static let changes: UInt16 = 3
     /// This level adds the terms of a request, policy and visibility at every door, set lives, and the past of links.
     public static let rules: UInt16 = 4
+    /// This level adds keys with their rights, the credential of a command, and signatures.
+    public static let keys: UInt16 = 5
     /// This build follows every level up to this one.
-    public static let max: UInt16 = 4
+    public static let max: UInt16 = 5
 }

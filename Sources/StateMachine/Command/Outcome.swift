@@ -143,4 +143,10 @@ public enum Refusal: UInt8, Sendable, CaseIterable {
     case tooManyAliases = 14
     /// `detail` is who asked for the action, and wants to approve it too.
     case ownRequest = 15
+    /// The caller's key has ended, or it has none and needs one.
+    case notAdmitted = 16
+    /// `detail` says what stands against this change of keys or signers.
+    case keyConflict = 17
+    /// `detail` says why it does not hold.
+    case badSignature = 18
 }

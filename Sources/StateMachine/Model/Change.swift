@@ -26,6 +26,9 @@ public enum ChangeKind: UInt8, Sendable, CaseIterable {
     case purged = 14
     /// An entity got another name.
     case aliased = 15
+    /// A key was made or ended, or keys became required or optional; `detail` says which.
+    case key = 16
+    case signer = 17
 
     public var name: String { "\(self)" }
 }

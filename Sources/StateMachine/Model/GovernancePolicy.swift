@@ -17,6 +17,8 @@ public struct GovernancePolicy: Hashable, Sendable {
     public var promote: Level
     public var delete: Level
     public var approver: Approver
+    /// Only signed texts are taken. It is called `attested` in JSON.
+    public var demandsSignature = false
 
     /// What is shown where none is set; it is not enforced.
     public static let shown = GovernancePolicy(write: .any, promote: .any, delete: .owner, approver: .human)
@@ -43,6 +45,7 @@ public struct GovernancePolicy: Hashable, Sendable {
         guard let object = value.objectValue else { throw Problem(reason: "must be an object") }
         guard let write = object["write"] else { throw Problem(reason: "write is required") }
         self.write = try GovernancePolicy.level(write, "write")
+        demandsSignature = object["attested"]?.boolValue ?? false
         promote =
             try object["promote"].map { value throws(Problem) in
                 try GovernancePolicy.level(value, "promote")
@@ -85,10 +88,13 @@ public struct GovernancePolicy: Hashable, Sendable {
             case .agent(let id): ["agent": .string(id)]
             case .consensus(let count): ["consensus": .integer(Int64(count))]
             }
-        return [
-            "approver": approver, "delete": .string(delete.rawValue), "promote": .string(promote.rawValue),
-            "write": .string(write.rawValue),
-        ]
+        var object = JSONObject()
+        object["approver"] = approver
+        object["attested"] = demandsSignature ? .bool(true) : nil
+        object["delete"] = .string(delete.rawValue)
+        object["promote"] = .string(promote.rawValue)
+        object["write"] = .string(write.rawValue)
+        return .object(object)
     }
 
     public func level(_ action: ActionKind) -> Level {

@@ -14,6 +14,7 @@ extension Memory {
             ("tags", .array(tags.map { .string($0) })), ("tier", .string(tier.name)), ("title", .string(title)),
             ("updated_at", .string(updatedAt)),
         ])
+        if let attestedBy { object["attested"] = .string(attestedBy) }
         if let expiresAt { object["expires_at"] = .string(expiresAt) }
         if let lastAccessedAt { object["last_accessed_at"] = .string(lastAccessedAt) }
         return object

@@ -71,7 +71,8 @@ extension StoreReader {
         let names =
             first + Table.ofBaseline.filter { !database.hasStandIn(for: $0) }.map(\.name)
             + (hasChanges ? Table.ofChanges.map(\.name) : [])
-        let later: [String] = hasRules ? Table.ofRules.map(\.name) : []
+        var later: [String] = hasRules ? Table.ofRules.map(\.name) : []
+        if hasKeys { later += Table.ofKeys.map(\.name) }
         return (names + later).compactMap { name in Table.keys[name].map { (name, $0) } }
     }
 }

@@ -76,7 +76,7 @@ extension StoreReader {
         let ends = ["source_id", "target_id"]
         func visible(_ source: ExportSource, _ ids: [String]) -> ExportSource {
             var source = source
-            source.parts.requireVisible(from: position, ids: ids)
+            source.parts.requireVisible(from: sight, ids: ids)
             return source
         }
         var (live, ended) = (visible(ExportSource(.links), ends), visible(ExportSource(.links), ends))
@@ -88,7 +88,7 @@ extension StoreReader {
         lists["archived"] = archiveSources(now: now)
         lists["aliases"] = [visible(ExportSource(.aliases), ["entity_id"])]
         lists["pending"] = [pendingSource]
-        if withSubscriptions, position == nil { lists["subscriptions"] = [subscriptionSource] }
+        if withSubscriptions, !sight.isNarrow { lists["subscriptions"] = [subscriptionSource] }
         var standards = ExportSource(.standards)
         if hasRules {
             standards = ExportSource(.standards, joining: " LEFT JOIN stewards USING (namespace)", adding: ["agent_id"])
@@ -100,6 +100,7 @@ extension StoreReader {
                 .text(now))
             lists["set_lives"] = [lives]
         }
+        standards.parts.require("standards.namespace", within: namespaces)
         lists["standards"] = [visible(standards, ["standard_id"])]
         return lists.mapValues { ExportSource.cursor($0[...]) }
     }
@@ -113,14 +114,14 @@ extension StoreReader {
             return object
         }
         var (archive, expired) = (ExportSource(.archive), ExportSource(.archive))
-        archive.parts.requireVisible(from: position, in: .archive)
+        archive.parts.requireVisible(from: sight, in: .archive)
         archive.form = { (statement, _) throws(StoreError) in
             let row = ArchivedMemory(statement)
             return object(row.memory, at: row.archivedAt, reason: row.reason)
         }
         (expired.table, expired.columns, expired.key) = ("memories", MemoryRow.columns, ["row"])
         expired.parts.require("row IN (SELECT row FROM memories WHERE expires_at <= ?)", .text(now))
-        expired.parts.requireVisible(from: position)
+        expired.parts.requireVisible(from: sight)
         expired.form = { (statement, _) throws(StoreError) in
             object(MemoryRow(statement).memory, at: now, reason: ArchiveEnd.expiredReason)
         }
@@ -130,7 +131,7 @@ extension StoreReader {
     private var pendingSource: ExportSource {
         var source = ExportSource(.pending)
         source.isDescending = true
-        source.parts.requireVisible(from: position, in: .pending)
+        source.parts.requireVisible(from: sight, in: .pending)
         source.form = { (statement, reader) throws(StoreError) in
             let row = try PendingRow(statement)
             let (command, terms) = try row.request()

@@ -55,8 +55,10 @@ extension StoreReader {
     /// The links in both directions, oldest first.
     /// - Parameter limit: must be a constant, because each value is a prepared statement of its own.
     public func links(of id: String, limit: Int = StoreReader.linksMax) throws(StoreError) -> [Link] {
+        // Most memories have no links, and the plain query says so for a fraction of the cost.
+        if namespaces != nil, try confined(to: nil).links(of: id, limit: 1).isEmpty { return [] }
         var ends = QueryParts()
-        ends.requireVisible(from: position, ids: ["source_id", "target_id"])
+        ends.requireVisible(from: sight, ids: ["source_id", "target_id"])
         let visible = ends.conditions.map { " AND " + $0 }.joined()
         let statement = try database.statement(
             """
@@ -80,7 +82,7 @@ extension StoreReader {
     ) throws(StoreError) -> [GraphStep] {
         var parts = QueryParts()
         parts.require("links.source_id = ?", .text(sourceID))
-        parts.requireVisible(from: position, ids: ["links.source_id", "links.target_id"])
+        parts.requireVisible(from: sight, ids: ["links.source_id", "links.target_id"])
         let spans = try spans(from: sourceID)
         parts.require("links.valid_from IS NOT NULL")
         if let since { parts.require("links.valid_from >= ?", .text(since)) }
@@ -145,7 +147,7 @@ extension StoreReader {
     private func outgoing(_ id: String, _ query: GraphQuery) throws(StoreError) -> [GraphStep] {
         var parts = QueryParts()
         parts.require("links.source_id = ?", .text(id))
-        parts.requireVisible(from: position, ids: ["links.source_id", "links.target_id"])
+        parts.requireVisible(from: sight, ids: ["links.source_id", "links.target_id"])
         let spans = query.validAt == nil ? "links" : try spans(from: id)
         if let validAt = query.validAt {
             parts.require("links.valid_from <= ?", .text(validAt))

@@ -54,7 +54,7 @@ extension StoreReader {
     ) throws(StoreError) -> [Int64] {
         var parts = QueryParts()
         if let namespace { parts.require("namespace = ?", .text(namespace)) }
-        parts.requireVisible(from: position, in: .archive)
+        parts.requireVisible(from: sight, in: .archive)
         if let after {
             parts.require(
                 "(archived_at < ? OR (archived_at = ? AND id > ?))", .text(after.archivedAt), .text(after.archivedAt),
@@ -72,7 +72,7 @@ extension StoreReader {
     /// By namespace, largest first.
     public func archiveCounts() throws(StoreError) -> [StoreStats.NamespaceCount] {
         var parts = QueryParts()
-        parts.requireVisible(from: position, in: .archive)
+        parts.requireVisible(from: sight, in: .archive)
         let statement = try database.statement(
             "SELECT namespace, count(*) FROM archive \(parts.whereClause) GROUP BY 1 ORDER BY 2 DESC, 1")
         defer { statement.reset() }
@@ -116,7 +116,7 @@ extension StoreReader {
     func pendingNumbers(status: String?, limit: Int, before: Int64?) throws(StoreError) -> [Int64] {
         var parts = QueryParts()
         if let status { parts.require("status = ?", .text(status)) }
-        parts.requireVisible(from: position, in: .pending)
+        parts.requireVisible(from: sight, in: .pending)
         if let before { parts.require("number < ?", .integer(before)) }
         let statement = try database.statement(
             "SELECT number FROM pending \(parts.whereClause) ORDER BY number DESC LIMIT ?")
@@ -134,7 +134,7 @@ extension StoreReader {
         var parts = QueryParts()
         parts.require("aliases.alias = ?", .text(alias))
         if let namespace { parts.require("memories.namespace = ?", .text(spelled(namespace))) }
-        parts.requireVisible(from: position)
+        parts.requireVisible(from: sight)
         let statement = try database.statement(
             """
             SELECT memories.id, memories.title, memories.namespace
@@ -204,7 +204,7 @@ extension StoreReader {
     func exportOrder(now: String) throws(StoreError) -> [Int64] {
         var parts = QueryParts()
         parts.requireLive(now: now)
-        parts.requireVisible(from: position)
+        parts.requireVisible(from: sight)
         let statement = try database.statement(
             "SELECT row FROM memories \(parts.whereClause) ORDER BY created_at, id")
         return try rows(statement, parts.arguments)

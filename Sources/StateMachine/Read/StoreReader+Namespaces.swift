@@ -54,7 +54,7 @@ extension StoreReader {
     /// - Parameter expiredAt: only rows whose expiry is not after this; nil: all.
     private func counts(prefix: String?, expiredAt: String?) throws(StoreError) -> [StoreStats.NamespaceCount] {
         var parts = QueryParts()
-        parts.requireVisible(from: position)
+        parts.requireVisible(from: sight)
         if let expiredAt { parts.require("expires_at <= ?", .text(expiredAt)) }
         if let prefix {
             // What is below a path sorts between it with a slash and it with the character after the slash.
@@ -97,12 +97,14 @@ extension StoreReader {
         let namespace = spelled(namespace)
         guard let id = try standardRow(namespace)?.memoryID else { return nil }
         let memory = try memory(id: id)
+        if let memory, !reaches(memory.namespace) { return nil }
         // Making a memory a standard shows it to all who stand under it.
         if let position, let memory, !sees(memory), try !standardChain(of: position).contains(namespace) { return nil }
         return NamespaceStandard(namespace: namespace, memoryID: id, memory: memory)
     }
 
     private func standardRow(_ namespace: String) throws(StoreError) -> (memoryID: String, parent: String?)? {
+        guard reaches(namespace) else { return nil }
         let statement = try database.statement(
             "SELECT standard_id, parent_namespace FROM standards WHERE namespace = ?1")
         defer { statement.reset() }

@@ -10,7 +10,7 @@ extension StoreReader {
         var total = 0
         do {
             var parts = QueryParts()
-            parts.requireVisible(from: position)
+            parts.requireVisible(from: sight)
             let statement = try database.statement(
                 "SELECT namespace, tier, count(*) FROM memories \(parts.whereClause) GROUP BY 1, 2 ORDER BY 1")
             defer { statement.reset() }
@@ -36,14 +36,16 @@ extension StoreReader {
             let count = tierCounts[Int(tier.rawValue)]
             return count == 0 ? nil : StoreStats.TierCount(tier: tier, count: count)
         }.sorted { $0.count == $1.count ? $0.tier.name < $1.tier.name : $0.count > $1.count }
+        // The size of the file would tell how much others keep.
+        let fileBytes = self.namespaces == nil ? try database.files.size(database.path) : 0
         return StoreStats(
-            byNamespace: namespaces, byTier: tiers, databaseSizeBytes: try database.files.size(database.path),
+            byNamespace: namespaces, byTier: tiers, databaseSizeBytes: fileBytes,
             expiringSoon: try expiring(from: now), linksCount: try linksCount(), total: total)
     }
 
     private func linksCount() throws(StoreError) -> Int {
         var parts = QueryParts()
-        parts.requireVisible(from: position, ids: ["source_id", "target_id"])
+        parts.requireVisible(from: sight, ids: ["source_id", "target_id"])
         return try count("links", parts)
     }
 
@@ -59,7 +61,7 @@ extension StoreReader {
         let soon = Timestamp.text(nanoseconds: Timestamp.adding(seconds: 3_600, to: instant))
         var parts = QueryParts()
         parts.require("expires_at > ? AND expires_at <= ?", .text(now), .text(soon))
-        parts.requireVisible(from: position)
+        parts.requireVisible(from: sight)
         return try count("memories", parts)
     }
 }

@@ -13,8 +13,11 @@ public struct StoreReader {
     public let hasChanges: Bool
     /// Whether those of feature level 4 are.
     let hasRules: Bool
+    let hasKeys: Bool
     /// See `looking(from:)`.
     var position: String?
+    /// See `confined(to:)`.
+    var namespaces: NamespaceSet?
     /// Cuts texts as the text index does; nil while that is the former one.
     let cutter: WordCutter?
     let index: RecallIndex
@@ -35,6 +38,7 @@ public struct StoreReader {
         database.schemaVersion = meta.schemaVersion
         self.hasChanges = meta.hasChanges
         self.hasRules = meta.hasRules
+        self.hasKeys = meta.hasKeys
         self.cutter = meta.hasWords ? database.cutter : nil
     }
 
@@ -76,7 +80,7 @@ public struct StoreReader {
         while ids.count < StoreReader.ambiguousIDsMax, try statement.step() {
             let id = statement.text(0)
             guard StoreReader.begins(id, with: prefix) else { break }
-            if position != nil, try memory(id: id).map(sees) != true { continue }
+            if sight.isNarrow, try memory(id: id).map(sees) != true { continue }
             ids.append(id)
         }
         return ids
@@ -103,7 +107,7 @@ public struct StoreReader {
             namespace: query.namespace.map(spelled), tier: query.tier, minPriority: query.minPriority,
             since: query.since,
             until: query.until, tag: query.tag, agentID: query.agentID)
-        parts.requireVisible(from: position)
+        parts.requireVisible(from: sight)
         if query.isUnreadOnly { parts.require("access_count = 0") }
         if let inbox = query.onlyInbox { parts.require("(\(MessageRow.isNoneSQL) OR namespace = ?)", .text(inbox)) }
         if let topic = query.topic {

@@ -34,6 +34,8 @@ public struct RecallQuery: Hashable, Sendable {
     public var until: String?
     /// A namespace position; rows that are not visible from there are left out.
     public var asAgent: String?
+    /// The reader puts here what it is confined to.
+    var namespaces: NamespaceSet?
     /// Tokens of four bytes of title and content that the answer may hold.
     public var budgetTokens: Int?
     public var ranking = Ranking.default

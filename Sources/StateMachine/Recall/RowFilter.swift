@@ -23,6 +23,18 @@ struct RowFilter {
         isSelective = tier != nil || since > 0 || until < .max || tagBits != 0
         restrictNamespaces(query, directory)
         if let position = query.asAgent { restrictScopes(position, directory) }
+        if let namespaces = query.namespaces { confine(to: namespaces, directory) }
+    }
+
+    /// All rows of some namespaces.
+    init(_ namespaces: NamespaceSet, directory: RowDirectory) { confine(to: namespaces, directory) }
+
+    private mutating func confine(to namespaces: NamespaceSet, _ directory: RowDirectory) {
+        isSelective = true
+        var scopes = scopesByNamespace ?? [UInt8](repeating: Self.everyScope, count: directory.namespaces.count)
+        for (place, facts) in directory.namespaces.enumerated()
+        where scopes[place] != 0 && !namespaces.contains(facts.name) { scopes[place] = 0 }
+        scopesByNamespace = scopes
     }
 
     func passes(_ row: RowDirectory.Packed) -> Bool {

@@ -47,6 +47,8 @@ extension StoreReader {
         /// as some.
         static let walk = 20_000
         static let scoreCost = 5
+        /// A word that a key finds in this many of its own rows is no secret from it, and is not counted further.
+        static let ownRows = 1_000
     }
 
     /// Filters in memory may let rows pass that SQL does not: then there are more candidates, until enough is found.
@@ -182,14 +184,15 @@ extension StoreReader {
 
     private func counted(_ terms: RecallTerms, _ directory: RowDirectory) throws(StoreError) -> [CountedTerm] {
         var counted: [CountedTerm] = []
-        for term in terms.terms { counted.append(try count(term, directory)) }
+        let reach = namespaces.map { RowFilter($0, directory: directory) }
+        for term in terms.terms { counted.append(try count(term, directory, within: reach)) }
         var known = Set(terms.terms.flatMap { $0.forms + [$0.word] })
         var left = RecallTerms.termsMax - counted.count
         for (place, term) in terms.terms.enumerated() where counted[place].forms.isEmpty {
             let parts = RecallTerms.parts(of: term, countMax: left, &known, cutter)
             left -= parts.count
             for part in parts {
-                let part = try count(part, directory)
+                let part = try count(part, directory, within: reach)
                 guard !part.forms.isEmpty else { continue }
                 counted.append(part)
                 // They stand for it now.
@@ -227,9 +230,28 @@ extension StoreReader {
                 try rowCount(of: counted.query, in: directory)
             }
         }
-        let others = Double(max(0, store.rows - counted.rows))
-        counted.weight = max(Weights.commonWord, log((others + 0.5) / (Double(counted.rows) + 0.5)))
+        counted.weight = Self.weight(ofWordIn: counted.rows, of: store.rows)
         return counted
+    }
+
+    /// Weights from the whole store would let a key read from its scores which words other namespaces hold.
+    private func count(
+        _ term: RecallTerms.Term, _ directory: RowDirectory, within reach: RowFilter?
+    ) throws(StoreError) -> CountedTerm {
+        var counted = try count(term, directory)
+        guard let reach, let total = reach.namespaceRows(directory), total < directory.count else { return counted }
+        let own =
+            counted.forms.isEmpty
+            ? 0 : try rowsInReach(matching: counted.query, directory, reach, limit: Bounds.ownRows)
+        if own == 0 { counted.forms = [] }
+        let rows = own < Bounds.ownRows ? own : max(own, counted.rows * total / directory.count)
+        counted.weight = Self.weight(ofWordIn: rows, of: total)
+        return counted
+    }
+
+    private static func weight(ofWordIn rows: Int, of total: Int) -> Double {
+        let others = Double(max(0, total - rows))
+        return max(Weights.commonWord, log((others + 0.5) / (Double(rows) + 0.5)))
     }
 }
 

@@ -32,7 +32,7 @@ extension StoreReader {
             namespace: query.namespace.map(spelled), tier: query.tier, minPriority: query.minPriority,
             since: query.since,
             until: query.until, tag: query.tag, agentID: query.agentID)
-        parts.requireVisible(from: position ?? query.asAgent.map(spelled))
+        parts.requireVisible(from: Sight(position: position ?? query.asAgent.map(spelled), namespaces: namespaces))
         let statement = try database.statement(
             """
             SELECT memories.row
@@ -49,6 +49,7 @@ extension StoreReader {
     public func recall(_ query: RecallQuery, now: String) throws(StoreError) -> RecallResult {
         var query = query
         query.namespace = query.namespace.map(spelled)
+        query.namespaces = namespaces
         query.asAgent = position ?? query.asAgent.map(spelled)
         if query.ranking == .keyword || index.model == nil { query.vector = nil }
         let isHybrid = query.vector != nil
@@ -94,7 +95,7 @@ extension StoreReader {
         for tag in query.tags {
             parts.requireTag(tag)
         }
-        parts.requireVisible(from: query.asAgent)
+        parts.requireVisible(from: Sight(position: query.asAgent, namespaces: namespaces))
         return parts
     }
 

@@ -16,10 +16,11 @@ extension StoreReader {
 
     /// Ids of rows of the namespace whose text shares words with `title`; expired rows included.
     public func similarTitles(title: String, namespace: String, limit: Int = 5) throws(StoreError) -> [String] {
+        guard reaches(namespace) else { return [] }
         let match = fullTextQuery(title, join: .any, isLoose: true)
         var own = QueryParts()
         own.require("memories.namespace = ?", .text(spelled(namespace)))
-        own.requireVisible(from: position)
+        own.requireVisible(from: Sight(position: position))
         return rowsEver <= StoreReader.exactRowsMax
             ? try bestByRank(match, among: own, limit: limit)
             : try bestOfRecent(match, title: title, among: own, limit: limit)

@@ -24,6 +24,7 @@ extension StoreReader {
     ) throws(StoreError) -> NearestResult {
         var query = RecallQuery(context: "", namespace: namespace, limit: 1, asAgent: position)
         query.reach = .exact
+        query.namespaces = namespaces
         let (view, wantedTexts) = try view(late)
         guard wantedTexts.isEmpty else { return NearestResult(wantedTexts: wantedTexts) }
         let filter = RowFilter(query, now: now, directory: view.directory)

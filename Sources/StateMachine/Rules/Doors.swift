@@ -6,6 +6,9 @@ extension ApplyContext {
     /// - Returns: nil when the command may go on.
     func refusal(atDoorOf command: Command) throws(StoreError) -> Outcome? {
         guard isGuarded else { return nil }
+        if let permit = admission.permit, let objection = try objection(of: permit, to: command) {
+            return .denied(reason: objection)
+        }
         switch command {
         case .update(let update):
             guard let memory = try visibleMemory(id: update.id)?.memory else { return .notFound }
@@ -16,7 +19,8 @@ extension ApplyContext {
         case .archive(let archive): return try verdict(onRemoving: archive.ids, by: asker).refusal
         case .restore(let restore):
             guard let memory = try archivedRow(restore.id)?.memory, try sees(memory) else { return .notFound }
-            return try keepersVerdict(.store, in: memory.namespace, target: nil).refusal
+            if let refusal = try keepersVerdict(.store, in: memory.namespace, target: nil).refusal { return refusal }
+            return try objection(toUnsigned: memory, over: nil).map { .denied(reason: $0) }
         case .consolidate(let merge):
             if let missing = try refusal(ofMissing: merge.ids) { return missing }
             let storing = try verdict(.store, in: spelled(merge.namespace), caller: merge.agentID, target: nil)
@@ -39,7 +43,7 @@ extension ApplyContext {
         case .push, .importRows: return nil
         // These reach no memory of a caller's choice.
         case .touch, .collect, .setRegister, .registerAgent, .subscribe, .unsubscribe, .settle, .setVectors, .notePeers,
-            .askTime, .tellTime, .migrateRows:
+            .askTime, .tellTime, .migrateRows, .key, .signer:
             return nil
         }
     }
@@ -100,10 +104,12 @@ extension ApplyContext {
     }
 
     private func refusal(of decision: DecideCommand) throws(StoreError) -> Outcome? {
-        guard let position = terms.position else { return nil }
+        var sight = Sight(namespaces: admission.namespaces)
+        if let position = terms.position { sight.position = try spelled(position) }
+        guard sight.isNarrow else { return nil }
         var parts = QueryParts()
         parts.require("pending.id = ?", .text(decision.pendingID))
-        parts.requireVisible(from: try spelled(position), in: .pending)
+        parts.requireVisible(from: sight, in: .pending)
         let statement = try database.statement("SELECT 1 FROM pending \(parts.whereClause)")
         defer { statement.reset() }
         try statement.bind(parts.arguments)

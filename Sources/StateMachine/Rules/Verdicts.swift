@@ -20,15 +20,17 @@ extension Verdict {
 }
 
 extension ApplyContext {
-    /// Without any standard or position there is nothing to ask, and a write pays no query for the rules.
-    var isGuarded: Bool { meta.hasRules && (standardsCount > 0 || terms.position != nil) }
+    /// Without any standard, position or key there is nothing to ask, and a write pays no query for the rules.
+    var isGuarded: Bool { meta.hasRules && (standardsCount > 0 || terms.position != nil || admission.permit != nil) }
     var asker: String { caller ?? "" }
 
     func verdict(
         onStoring title: String, in namespace: String, by agent: String, at: String
     ) throws(StoreError) -> Verdict {
         let writing = try verdict(.store, in: namespace, caller: agent, target: nil)
-        guard isGuarded, !MessageRow.isInbox(namespace), let held = try holder(namespace, title, at: at) else {
+        guard isGuarded, standardsCount > 0 || terms.position != nil, !MessageRow.isInbox(namespace),
+            let held = try holder(namespace, title, at: at)
+        else {
             return writing
         }
         return try writing.and(verdict(onReaching: held, by: agent)).and(verdict(onOverwriting: held, by: agent))
@@ -74,6 +76,7 @@ extension ApplyContext {
     /// - Parameter standing: what the row would replace.
     func objection(toImporting memory: Memory, over standing: Memory?) throws(StoreError) -> String? {
         guard isGuarded else { return nil }
+        if let objection = try objection(toUnsigned: memory, over: standing) { return objection }
         var all = try keepersVerdict(.store, in: memory.namespace, target: nil)
         guard let standing else { return all.objection }
         all = try all.and(verdict(onReaching: standing, by: asker)).and(verdict(onPoliciesIn: standing, by: asker))
@@ -90,7 +93,7 @@ extension ApplyContext {
     /// some policies, so those who could lift the policy anyway may do them.
     func keepersVerdict(_ action: ActionKind, in namespace: String, target: Memory?) throws(StoreError) -> Verdict {
         let usual = try verdict(action, in: namespace, caller: asker, target: target)
-        guard usual != .allow else { return usual }
+        guard usual != .allow, objection(toWritingIn: namespace) == nil else { return usual }
         return try keepers(of: namespace).contains { $0.hasSameBytes(as: asker) } ? .allow : usual
     }
 
@@ -132,6 +135,9 @@ extension ApplyContext {
             "SELECT namespace FROM standards WHERE standard_id = ?1 ORDER BY namespace", [.text(memory.id)]
         ) { $0.text(0) }
         var all = Verdict.allow
+        if let permit = admission.permit, !namespaces.allSatisfy({ permit.may(.admin, in: $0) }) {
+            return .deny(Permit.objectionPrefix + "it has no right 'admin' where this memory is the standard")
+        }
         for namespace in namespaces { all = try all.and(verdict(onPolicyOf: namespace, by: agent)) }
         return all
     }

@@ -28,18 +28,28 @@ struct Visibility {
     }
 }
 
+/// What narrows a look at the store: the position that the caller chose, and the namespaces that its key may read.
+struct Sight {
+    var position: String?
+    var namespaces: NamespaceSet?
+
+    var isNarrow: Bool { position != nil || namespaces != nil }
+}
+
 extension QueryParts {
     /// Where a table has the scope and the namespace of the memory that a row is about.
     struct ScopeColumns {
         var scope: String
         var namespace: String
+        /// A further namespace that the row names.
+        var origin: String?
 
         static let memories = ScopeColumns(scope: "memories.scope", namespace: "memories.namespace")
         static let archive = ScopeColumns(
             scope: "coalesce(json_extract(archive.metadata, '$.scope'), 'private')", namespace: "archive.namespace")
         static let pending = ScopeColumns(
             scope: "coalesce(\(ofTarget("scope")), json_extract(pending.payload, '$.metadata.scope'), 'private')",
-            namespace: "coalesce(\(ofTarget("namespace")), pending.namespace)")
+            namespace: "coalesce(\(ofTarget("namespace")), pending.namespace)", origin: "pending.namespace")
 
         private static func ofTarget(_ column: String) -> String {
             "(SELECT memories.\(column) FROM memories WHERE \(QueryParts.hasID("pending.memory_id")))"
@@ -51,9 +61,11 @@ extension QueryParts {
         "memories.id COLLATE NOCASE = \(column) AND memories.id = \(column)"
     }
 
-    /// The rule of `Visibility` as SQL. Without a position everything is visible.
-    mutating func requireVisible(from position: String?, in columns: ScopeColumns = .memories) {
-        guard let position else { return }
+    /// The rule of `Visibility` as SQL. Without a position or a key everything is visible.
+    mutating func requireVisible(from sight: Sight, in columns: ScopeColumns = .memories) {
+        require(columns.namespace, within: sight.namespaces)
+        if let origin = columns.origin { require(origin, within: sight.namespaces) }
+        guard let position = sight.position else { return }
         let (rule, scope, name) = (Visibility(from: position), columns.scope, columns.namespace)
         var condition = "\(scope) = 'collective' OR (\(name) = ? AND \(scope) IN ('private', 'team', 'unit', 'org'))"
         var texts = [rule.own]
@@ -66,12 +78,12 @@ extension QueryParts {
     }
 
     /// The memories whose ids stand in these columns have to be visible.
-    mutating func requireVisible(from position: String?, ids columns: [String]) {
-        guard position != nil else { return }
+    mutating func requireVisible(from sight: Sight, ids columns: [String]) {
+        guard sight.isNarrow else { return }
         for column in columns {
             var inner = QueryParts()
             inner.require(Self.hasID(column))
-            inner.requireVisible(from: position)
+            inner.requireVisible(from: sight)
             require("EXISTS (SELECT 1 FROM memories \(inner.whereClause))", with: inner.arguments)
         }
     }
@@ -85,11 +97,16 @@ extension StoreReader {
         return reader
     }
 
-    func sees(_ memory: Memory) -> Bool { position.map { Visibility(from: $0).shows(memory) } ?? true }
+    var sight: Sight { Sight(position: position, namespaces: namespaces) }
+
+    func sees(_ memory: Memory) -> Bool {
+        reaches(memory.namespace) && (position.map { Visibility(from: $0).shows(memory) } ?? true)
+    }
 }
 
 extension ApplyContext {
     func sees(_ memory: Memory) throws(StoreError) -> Bool {
+        guard admission.namespaces?.contains(memory.namespace) ?? true else { return false }
         guard let position = terms.position else { return true }
         return Visibility(from: try spelled(position)).shows(memory)
     }

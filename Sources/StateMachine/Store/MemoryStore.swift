@@ -17,6 +17,7 @@ public final class MemoryStore: @unchecked Sendable {
     private let peers: Watched<PeerStanding>
     private let time: Watched<AgreedTime>
     private let recent = Mutex(RecentDigests())
+    private let keys = PublishedKeys()
     /// nil: there is nothing to keep, or no thread to do it.
     let keeper: VectorKeeper?
     let vectorNote: Mutex<String?>
@@ -49,6 +50,7 @@ public final class MemoryStore: @unchecked Sendable {
         self.migrating = Mutex(writer.context.isMigrating)
         self.peers = Watched(writer.context.peerStanding)
         self.time = Watched(writer.context.agreedTime)
+        keys.advance(to: writer.context.keys)
         let applied = writer.context.meta.applied
         recent.withLock { $0.add(.init(index: applied.index, digest: applied.digest)) }
     }
@@ -124,6 +126,9 @@ public final class MemoryStore: @unchecked Sendable {
     /// The level of the commands that can follow what is applied. Any thread.
     public func featureLevel() -> UInt16 { level.withLock { $0 } }
 
+    /// The keys, at least as new as any row that was read before. Any thread.
+    public func keyRing() -> KeyRing { keys.ring }
+
     /// Whether stored rows are yet to be brought to that level, step by step (`MigrateRowsCommand`). Any thread.
     public func isMigrating() -> Bool { migrating.withLock { $0 } }
 
@@ -155,6 +160,7 @@ public final class MemoryStore: @unchecked Sendable {
     public func apply(_ batch: [LogCommand]) throws(StoreError) -> [[UInt8]] {
         if batch.isEmpty { return [] }
         let writer = try openWriter("apply")
+        writer.context.publishedKeys = keys
         let outcomes: [[UInt8]]
         do {
             outcomes = try writer.apply(batch)
@@ -354,6 +360,7 @@ public final class MemoryStore: @unchecked Sendable {
         // Consumed; what was known of it goes too.
         discardSnapshot(path: snapshotPath)
         writer = fresh
+        keys.advance(to: fresh.context.keys)
         do {
             let index = try replacedIndex(fresh, appliedBefore: applied.index)
             // Rows and what recall knows of them change together: a reader has both of one state.

@@ -14,7 +14,10 @@ enum Schema {
     /// The tables of feature level 4 may come while rows are still migrated, so they lead from 4 to 6 or from 5 to 7.
     static let rulesVersion: Int64 = 6
     static let rulesAndWordsVersion: Int64 = 7
-    static let version = rulesAndWordsVersion
+    /// Those of feature level 5 lead from 6 to 8 or from 7 to 9.
+    static let keysVersion: Int64 = 8
+    static let keysAndWordsVersion: Int64 = 9
+    static let version = keysAndWordsVersion
     /// Bytes. An FTS5 leaf (4050 bytes) fills one page; twice the size measured no faster and writes more per commit.
     static let pageBytes = 4096
 
@@ -98,14 +101,19 @@ struct Meta: Hashable {
     /// Whether the tables of feature level 3 are there.
     var hasChanges: Bool { schemaVersion >= Schema.changesVersion }
     /// Whether the text index has the words of every script.
-    var hasWords: Bool { schemaVersion >= Schema.wordsVersion && schemaVersion != Schema.rulesVersion }
+    var hasWords: Bool {
+        schemaVersion >= Schema.wordsVersion && schemaVersion != Schema.rulesVersion
+            && schemaVersion != Schema.keysVersion
+    }
     /// Whether the rules of feature level 4 are in force.
     var hasRules: Bool { schemaVersion >= Schema.rulesVersion }
+    var hasKeys: Bool { schemaVersion >= Schema.keysVersion }
     /// Whether apply keeps what somebody was promised where v0.6.3, and the first builds with it, forget it: a life, a
     /// condition, a policy. Earlier entries of a log have to come to the same rows as ever.
     var keepsPromises: Bool { hasChanges }
     /// The level of the commands that can follow.
     var featureLevel: UInt16 {
+        if hasKeys { return FeatureLevel.keys }
         if hasRules { return FeatureLevel.rules }
         return hasChanges ? FeatureLevel.changes : BaselineSchema.featureLevel(of: schemaVersion)
     }

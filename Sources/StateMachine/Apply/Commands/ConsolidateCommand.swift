@@ -64,6 +64,7 @@ public struct ConsolidateCommand: CommandDefinition {
 
 extension ApplyContext {
     func consolidate(_ command: ConsolidateCommand) throws(StoreError) -> Outcome {
+        if let refusal = try refusal(ofUnsignedIn: command.namespace) { return refusal }
         var sources: [MemoryRow] = []
         for id in command.ids {
             guard let row = try memory(id: id) else { return .refused(.memoryMissing, detail: id) }

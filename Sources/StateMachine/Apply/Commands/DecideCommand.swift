@@ -177,6 +177,7 @@ extension ApplyContext {
             if told != nil, let standing = try memory(namespace: store.namespace, title: store.title)?.memory {
                 return .stored(id: standing.id, version: standing.version, created: false)
             }
+            if let refusal = try refusal(ofSigning: store, isSent: false) { return refusal }
             return try perform(.store(store), caller: caller)
         case .delete(let delete):
             let isHeld = meta.keepsPromises

@@ -59,6 +59,7 @@ extension ApplyContext {
             }
         }
         if existing == nil, try memory(id: command.id) != nil { return .idTaken(id: command.id) }
+        if existing == nil, let refusal = try refusal(ofUnsignedIn: command.namespace) { return refusal }
         let id = existing?.id ?? command.id
         // Aliases outlive their entity's memory.
         var known = Set(try aliases(of: id).map { Array($0.utf8) })

@@ -44,7 +44,7 @@ public struct ForgetCommand: CommandDefinition {
 extension ApplyContext {
     func forget(_ command: ForgetCommand) throws(StoreError) -> Outcome {
         var doomed = try matches(of: command)
-        if standardsCount > 0 || terms.position != nil || !terms.tags.isEmpty {
+        if standardsCount > 0 || isGuarded || !terms.tags.isEmpty {
             let tags = Set(terms.tags.map { Array(ComposedText.of($0).utf8) })
             for number in exchange(&doomed, with: []) {
                 guard let memory = try memory(row: number)?.memory, try sees(memory),

@@ -82,6 +82,9 @@ extension ApplyContext {
             target = nil
             namespace = store.namespace
             judged = try verdict(onStoring: store.title, in: namespace, by: command.caller, at: store.at)
+            if judged == .allow || judged == .queue, let refusal = try refusal(ofSigning: store, isSent: true) {
+                return refusal
+            }
         case .delete(let delete):
             guard let row = try visibleMemory(id: delete.id) else { return .notFound }
             if let expected = delete.expectedVersion, expected != row.memory.version {
@@ -120,6 +123,7 @@ extension ApplyContext {
     func verdict(
         _ action: ActionKind, in namespace: String, caller: String, target: Memory?
     ) throws(StoreError) -> Verdict {
+        if let objection = objection(toWritingIn: namespace) { return .deny(objection) }
         guard let (policy, standard) = try policy(of: namespace) else { return .allow }
         switch policy.level(action) {
         case .any:
@@ -146,7 +150,10 @@ extension ApplyContext {
             let value = memory.metadataObject["governance"], !value.isNull
         else { return nil }
         do throws(GovernancePolicy.Problem) {
-            return (try GovernancePolicy(value), memory)
+            var policy = try GovernancePolicy(value)
+            // Earlier levels passed over the field, and their entries have to come to the same rows.
+            if !meta.hasKeys { policy.demandsSignature = false }
+            return (policy, memory)
         } catch {
             return nil
         }

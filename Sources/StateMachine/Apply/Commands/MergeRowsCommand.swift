@@ -29,13 +29,15 @@ extension ApplyContext {
     /// - Parameter rest: what else came with these rows.
     func mergeRows(_ command: MergeRowsCommand, rest: MovedRows? = nil) throws(StoreError) -> Outcome {
         var report = ImportReport()
-        for imported in command.rows.memories {
+        for imported in command.rows.memories where try admits(imported: imported.memory, &report) {
             try merge(imported.memory, command.rule, at: command.rows.at, &report)
         }
+        var (rows, rest) = (command.rows, rest)
+        try confine(&rows, &rest, &report)
         if let rest {
-            try take(rest, with: command.rows, &report)
+            try take(rest, with: rows, &report)
         } else {
-            try takeWhatHangsOn(command.rows, &report)
+            try takeWhatHangsOn(rows, &report)
         }
         var result = report.counts
         result.links = report.links
@@ -74,7 +76,7 @@ extension ApplyContext {
         if let end = merged.expiresAt, !Timestamp.isLater(end, than: at) {
             return report.skip(memory, "its life ended at \(end)")
         }
-        var same = merged
+        var same = try sealed(merged, over: standing)
         same.updatedAt = standing.updatedAt
         same.version = standing.version
         if same.hasSameBytes(as: standing) {

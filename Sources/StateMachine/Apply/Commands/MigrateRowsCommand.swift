@@ -77,7 +77,8 @@ extension ApplyContext {
             """)
         try database.execute("DROP TABLE memories_former")
         try database.execute("ALTER TABLE memories_next RENAME TO memories_fts")
-        try setSchemaVersion(meta.hasRules ? Schema.rulesAndWordsVersion : Schema.wordsVersion)
+        let withoutKeys = meta.hasRules ? Schema.rulesAndWordsVersion : Schema.wordsVersion
+        try setSchemaVersion(meta.hasKeys ? Schema.keysAndWordsVersion : withoutKeys)
         try findTextIndexes()
     }
 

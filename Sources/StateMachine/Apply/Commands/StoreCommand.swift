@@ -76,6 +76,10 @@ extension ApplyContext {
     /// A store that does not say who asks, as nodes of an earlier build propose it. Its author counts as the caller, so
     /// that a policy holds for it too; what has to be queued is denied, as it has no id to wait under.
     func storeUngoverned(_ command: StoreCommand) throws(StoreError) -> Outcome {
+        if objection(toWritingIn: command.namespace) == nil, let refusal = try refusal(ofSigning: command, isSent: true)
+        {
+            return refusal
+        }
         guard standardsCount > 0 || isGuarded else { return try store(command) }
         let author = MetadataFields(metadata: command.metadata).agentID
         let agent = (meta.hasRules ? caller ?? author : author ?? caller) ?? ""

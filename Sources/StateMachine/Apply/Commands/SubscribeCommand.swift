@@ -72,6 +72,7 @@ extension ApplyContext {
         }
         try insert(.subscriptions, Subscription(command, number: Int64(bitPattern: index)).values)
         subscriptionsCount += 1
+        try tieToKey(subscription: command.id)
         // What happened before is not told; what this very entry did neither.
         let now = Change.number(index: index + 1) - 1
         if changeCounters != nil { try insert(.cursors, [.text(command.id), .integer(now)]) }

@@ -39,7 +39,8 @@ extension ApplyContext {
                     """, [.text(command.namespace), .text(command.owner)]
                 ) { Subscription($0) }
             }
-        guard let found else { return .notFound }
+        guard let found, objection(toActingFor: found.createdBy) == nil else { return .notFound }
+        if meta.hasKeys { try removeIfPresent(.keySubscriptions, key: [.text(found.id)]) }
         let waiting = try rows(
             "SELECT number FROM deliveries WHERE subscription_id = ?1 ORDER BY number", [.text(found.id)]
         ) { $0.int64(0) }

@@ -105,6 +105,8 @@ extension ApplyContext {
         updated.confidence = command.confidence ?? updated.confidence
         if let tier = command.tier { updated.tier = Tier.raised(from: updated.tier, to: tier) }
         // A client that sends a memory back as it read it has chosen no end.
+        let signature = meta.hasKeys ? command.signature : nil
+        if let refusal = try sign(&updated, with: signature?.value, over: existing.memory) { return refusal }
         var isEcho = meta.hasRules && command.expiresAt.hasSameBytes(as: updated.expiresAt)
         if isEcho { isEcho = try !isLifeSet(id: updated.id, end: updated.expiresAt) }
         if let expiry = command.expiresAt, !isEcho {
@@ -113,7 +115,7 @@ extension ApplyContext {
         } else if meta.hasRules, let tier = command.tier, tier == .long || updated.tier != existing.memory.tier {
             updated.expiresAt = try end(of: existing.memory, askedTier: tier, usualEnd: terms.tierEnd)
         }
-        if let metadata = command.metadata {
+        if let metadata = command.metadata, signature?.keepsMetadata != true {
             let merged = MetadataFields.keepingAgent(of: updated.metadata, in: metadata)
             updated.metadata =
                 meta.keepsPromises ? MetadataFields.keepingPolicy(of: updated.metadata, in: merged) : merged
@@ -121,6 +123,7 @@ extension ApplyContext {
         if meta.hasRules { updated.metadata = Authorship.metadata(of: updated, over: existing.memory, by: caller) }
         updated.updatedAt = later(command.at, than: existing.memory.updatedAt)
         updated.version = index
+        updated = try sealed(updated, over: existing.memory)
         try write(updated, over: existing)
         return .updated(updated)
     }

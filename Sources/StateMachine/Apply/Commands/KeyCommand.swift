@@ -1,0 +1,138 @@
+/// Makes, replaces or revokes a key, or says whether keys are required.
+public enum KeyCommand: CommandDefinition {
+    static let number: UInt8 = 65
+    static let featureLevel = FeatureLevel.keys
+    /// Keys that have ended count too, until the oldest of them has to make room.
+    static let keysMax = 10_000
+
+    /// The first key closes the cluster, unless it comes gradually.
+    case create(AccessKey, isGradual: Bool)
+    /// The old key lasts until the time, or is revoked if there is none. Its subscriptions go to the new one.
+    case rotate(KeyID, to: AccessKey, oldEndNanoseconds: Int64?)
+    case revoke(KeyID)
+    case require(Bool)
+
+    func write(to writer: inout ByteWriter) {
+        switch self {
+        case .create(let key, let isGradual):
+            writer.byte(1)
+            key.write(to: &writer)
+            writer.byte(isGradual ? 1 : 0)
+        case .rotate(let id, let key, let end):
+            writer.byte(2)
+            writer.signed(id.number)
+            key.write(to: &writer)
+            writer.optional(end) { $0.signed($1) }
+        case .revoke(let id):
+            writer.byte(3)
+            writer.signed(id.number)
+        case .require(let isRequired):
+            writer.byte(4)
+            writer.byte(isRequired ? 1 : 0)
+        }
+    }
+
+    init(from reader: inout ByteReader) throws(CodecError) {
+        switch try reader.byte("key action") {
+        case 1: self = .create(try AccessKey(from: &reader), isGradual: try reader.bool("gradual"))
+        case 2:
+            let (id, key) = (KeyID(number: try reader.signed("key")), try AccessKey(from: &reader))
+            self = .rotate(id, to: key, oldEndNanoseconds: try reader.bool("end") ? try reader.signed("end") : nil)
+        case 3: self = .revoke(KeyID(number: try reader.signed("key")))
+        case 4: self = .require(try reader.bool("required"))
+        default: throw reader.failure("key action: unknown")
+        }
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.changeKeys(self) }
+}
+
+extension ApplyContext {
+    /// Once a key exists, a caller without one can no longer decide who is believed.
+    var mayChangeTrust: Bool { keys.mode == .open || admission.permit != nil || isShared }
+    private var isShared: Bool { admission.credential?.kind == .shared }
+
+    fileprivate func changeKeys(_ command: KeyCommand) throws(StoreError) -> Outcome {
+        guard mayChangeTrust else { return .refused(.notAdmitted, detail: "") }
+        switch command {
+        case .create(let key, let isGradual):
+            if keys.mode == .open, !key.administersCluster, !isShared {
+                return conflict(
+                    "the first key has to be one that can make others: mneme keys create --agent NAME --may admin")
+            }
+            if let outcome = try add(key) { return outcome }
+            if keys.mode == .open { try setKeyMode(isGradual ? .optional : .required) }
+        case .rotate(let id, let key, let end):
+            guard let old = keys.permits[id]?.key else { return .notFound }
+            guard key.id != id else { return conflict("the new key is the old one") }
+            if old.isRevoked, !isRepeated(key) { return conflict("key \(id) is revoked") }
+            if let outcome = try add(key) { return outcome }
+            try moveSubscriptions(from: id, to: key.id)
+            try retire(old, at: end)
+        case .revoke(let id):
+            guard let key = keys.permits[id]?.key else { return .notFound }
+            let hasOther = keys.permits.values.contains {
+                $0.id != id && $0.key.administersCluster && $0.key.isLive(at: entryTime)
+            }
+            guard hasOther || isShared else {
+                return conflict("key \(id) is the last that can make others: rotate it, or make another first")
+            }
+            if !key.isRevoked { try retire(key, at: nil) }
+        case .require(let isRequired):
+            guard keys.mode != .open else {
+                return conflict("there is no key yet: mneme keys create --agent NAME --may admin")
+            }
+            try setKeyMode(isRequired ? .required : .optional)
+        }
+        return .counted(1)
+    }
+
+    private func conflict(_ text: String) -> Outcome { .refused(.keyConflict, detail: text) }
+
+    private func isRepeated(_ key: AccessKey) -> Bool {
+        guard let known = keys.permit(key.proof, hash: key.hash)?.key, known.isLive(at: entryTime) else { return false }
+        return known.agentID.hasSameBytes(as: key.agentID) && known.limits == key.limits
+            && known.grants.map(\.stored) == key.grants.map(\.stored)
+    }
+
+    /// - Returns: nil when the key was added.
+    private func add(_ key: AccessKey) throws(StoreError) -> Outcome? {
+        if isRepeated(key) { return .counted(0) }
+        if let known = keys.permits[key.id]?.key {
+            // A certificate may be given other rights, but a secret that has ended may be in anybody's hands.
+            guard known.proof != .secret, !known.isLive(at: entryTime) else {
+                return conflict("key \(key.id) exists already")
+            }
+        } else if keys.permits.count >= KeyCommand.keysMax {
+            guard let ended = keys.keys.first(where: { !$0.isLive(at: entryTime) }) else {
+                return conflict("a cluster has at most \(KeyCommand.keysMax) keys: revoke one first")
+            }
+            try remove(.accessKeys, key: [.integer(ended.id.number)])
+            keys.permits[ended.id] = nil
+        }
+        try keep(key, as: "created")
+        return nil
+    }
+
+    private func retire(_ old: AccessKey, at nanoseconds: Int64?) throws(StoreError) {
+        guard keys.permits[old.id] != nil else { return }
+        var key = old
+        (key.endNanoseconds, key.isRevoked) = (min(old.endNanoseconds, nanoseconds ?? entryTime), nanoseconds == nil)
+        try keep(key, as: key.isRevoked ? "revoked" : "replaced")
+        try endSubscriptionsOfEndedKeys()
+    }
+
+    private func keep(_ key: AccessKey, as event: String) throws(StoreError) {
+        try put(.accessKeys, [.integer(key.id.number), key.stored])
+        keys.permits[key.id] = Permit(key)
+        keys.index = index
+        subscriptionsCheckNanoseconds = .min
+        try record(.key, id: key.id.description, other: key.agentID, detail: event)
+    }
+
+    private func setKeyMode(_ mode: KeyRing.Mode) throws(StoreError) {
+        try put(.keyMode, [.integer(1), .integer(mode.rawValue)])
+        (keys.mode, keys.index) = (mode, index)
+        try record(.key, id: "all", detail: mode == .required ? "required" : "optional")
+    }
+}

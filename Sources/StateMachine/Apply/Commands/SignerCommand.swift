@@ -1,0 +1,87 @@
+/// Registers or revokes the public key with which an agent signs. A name never passes to another key, because memories
+/// are attested under it.
+public struct SignerCommand: CommandDefinition {
+    static let number: UInt8 = 66
+    static let featureLevel = FeatureLevel.keys
+    static let signersMax: Int64 = 10_000
+    static let signersOfAgentMax: Int64 = 100
+
+    public var name: String
+    /// nil revokes.
+    public var publicKey: [UInt8]?
+
+    public init(name: String, publicKey: [UInt8]?) {
+        self.name = name
+        self.publicKey = publicKey
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.text(name)
+        writer.optional(publicKey) { $0.blob($1) }
+    }
+
+    init(from reader: inout ByteReader) throws(CodecError) {
+        name = try reader.text("signer", max: 512)
+        publicKey = try reader.bool("public key") ? try reader.blob("public key", max: Ed25519.keyBytes) : nil
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
+        guard context.mayChangeTrust else { return .refused(.notAdmitted, detail: "") }
+        let (known, agent) = (try Signer.named(name, in: context.database), MemorySignature.agent(ofSigner: name))
+        guard let key = publicKey ?? known?.publicKey else { return .notFound }
+        if let known {
+            if known.publicKey == key, known.isRevoked == (publicKey == nil) { return .counted(0) }
+            guard publicKey == nil else {
+                return .refused(.keyConflict, detail: "the name '\(name)' is taken: call a new key '\(agent)~LABEL'")
+            }
+        } else {
+            let own = try context.row(
+                "SELECT count(*) FROM signers WHERE name >= ?1 AND name < ?2",
+                [.text(agent + "~"), .text(agent + "\u{7F}")]
+            ) { $0.int64(0) }
+            guard own ?? 0 < Self.signersOfAgentMax,
+                try context.database.integer("SELECT count(*) FROM signers") < Self.signersMax
+            else {
+                return .refused(
+                    .keyConflict,
+                    detail:
+                        "signers are limited to \(Self.signersMax), and to \(Self.signersOfAgentMax) labels an agent")
+            }
+        }
+        try context.put(.signers, [.text(name), .blob(key), .integer(publicKey == nil ? 1 : 0)])
+        try context.record(.signer, id: name, other: agent, detail: publicKey == nil ? "revoked" : "created")
+        return .counted(1)
+    }
+}
+
+public struct Signer: Hashable, Sendable {
+    public var name: String
+    public var publicKey: [UInt8]
+    public var isRevoked: Bool
+
+    init(_ statement: Statement) {
+        (name, publicKey, isRevoked) = (statement.text(0), statement.blob(1), statement.int64(2) != 0)
+    }
+
+    static func named(_ name: String, in database: Database) throws(StoreError) -> Signer? {
+        let statement = try database.statement("SELECT name, public_key, revoked FROM signers WHERE name = ?1")
+        defer { statement.reset() }
+        try statement.bind(1, name)
+        return try statement.step() ? Signer(statement) : nil
+    }
+}
+
+extension StoreReader {
+    public func signer(named name: String) throws(StoreError) -> Signer? {
+        hasKeys ? try Signer.named(name, in: database) : nil
+    }
+
+    public func signers() throws(StoreError) -> [Signer] {
+        guard hasKeys else { return [] }
+        let statement = try database.statement("SELECT name, public_key, revoked FROM signers ORDER BY name")
+        defer { statement.reset() }
+        var found: [Signer] = []
+        while try statement.step() { found.append(Signer(statement)) }
+        return found
+    }
+}

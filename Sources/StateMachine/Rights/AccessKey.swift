@@ -1,0 +1,130 @@
+/// A key: what proves it, whose it is, and what it allows. Of all that, only its end ever changes.
+public struct AccessKey: CommandBody {
+    /// What `hash` is the SHA-256 of. Raw values are stored.
+    public enum Proof: UInt8, Sendable {
+        case secret = 1
+        case certificate = 2
+        /// The common name in a certificate of the cluster's authority, which outlasts a renewal.
+        case subject = 3
+    }
+
+    /// Each node counts for itself, and zero is no limit.
+    public struct Limits: Hashable, Sendable {
+        public var requestsPerSecond = 0
+        public var bytesPerSecond = 0
+        public var waitingRequests = 0
+        public init() {}
+    }
+
+    public var proof: Proof
+    public var hash: [UInt8]
+    public var agentID: String
+    public var grants: [Grant]
+    public var limits = Limits()
+    public var createdNanoseconds: Int64 = 0
+    /// The largest value stands for never.
+    public var endNanoseconds = Int64.max
+    public var isRevoked = false
+
+    public init(proof: Proof, hash: [UInt8], agentID: String, grants: [Grant]) {
+        self.proof = proof
+        self.hash = hash
+        self.agentID = agentID
+        self.grants = grants
+    }
+
+    public var id: KeyID { KeyID(hash: hash) }
+    public var administersCluster: Bool {
+        grants.contains { $0.roles.contains(.admin) && $0.pattern == Grant.everywhere }
+    }
+
+    public func isLive(at nanoseconds: Int64) -> Bool { !isRevoked && nanoseconds < endNanoseconds }
+
+    func write(to writer: inout ByteWriter) {
+        writer.byte(proof.rawValue)
+        writer.blob(hash)
+        writer.text(agentID)
+        writer.bodies(grants)
+        for limit in [limits.requestsPerSecond, limits.bytesPerSecond, limits.waitingRequests] {
+            writer.signed(Int64(limit))
+        }
+        writer.signed(createdNanoseconds)
+        writer.signed(endNanoseconds)
+        writer.byte(isRevoked ? 1 : 0)
+    }
+
+    init(from reader: inout ByteReader) throws(CodecError) {
+        guard let known = Proof(rawValue: try reader.byte("proof")) else { throw reader.failure("proof: unknown") }
+        proof = known
+        hash = try reader.blob("hash", max: SHA256.byteCount)
+        agentID = try reader.text("agent", max: 256)
+        grants = try reader.bodies("grants", countMax: Grant.countMax, as: Grant.self)
+        limits.requestsPerSecond = try reader.integer("requests")
+        limits.bytesPerSecond = try reader.integer("bytes")
+        limits.waitingRequests = try reader.integer("waiting requests")
+        createdNanoseconds = try reader.signed("creation")
+        endNanoseconds = try reader.signed("end")
+        isRevoked = try reader.bool("revoked")
+    }
+}
+
+/// The public name of a key: the first eight bytes of its hash. Whoever finds a secret can tell from it what to revoke.
+public struct KeyID: Hashable, Sendable, CustomStringConvertible {
+    let number: Int64
+
+    init(number: Int64) { self.number = number }
+    public init(hash: [UInt8]) { number = hash.prefix(8).reduce(Int64(0)) { $0 << 8 | Int64($1) } }
+
+    public var description: String { withUnsafeBytes(of: number.bigEndian) { hexadecimal($0) } }
+}
+
+/// How the caller of a command came in. The node that was asked says so, and apply judges it by the keys of its index.
+public struct Credential: CommandBody {
+    public enum Kind: Hashable, Sendable {
+        case keyless
+        /// The single key of v0.6.3, which a node has from its configuration.
+        case shared
+        /// A store that the node's configuration names.
+        case peer
+        case key(KeyID)
+
+        public var name: String {
+            if case .key(let id) = self {
+                id.description
+            } else {
+                self == .keyless ? "none" : self == .shared ? "shared" : "peer"
+            }
+        }
+    }
+
+    public var kind: Kind
+    public var address: String?
+
+    public init(_ kind: Kind, address: String? = nil) {
+        self.kind = kind
+        self.address = address
+    }
+
+    func write(to writer: inout ByteWriter) {
+        switch kind {
+        case .keyless: writer.byte(0)
+        case .shared: writer.byte(1)
+        case .peer: writer.byte(2)
+        case .key(let id):
+            writer.byte(3)
+            writer.signed(id.number)
+        }
+        writer.optionalText(address)
+    }
+
+    init(from reader: inout ByteReader) throws(CodecError) {
+        switch try reader.byte("credential") {
+        case 0: kind = .keyless
+        case 1: kind = .shared
+        case 2: kind = .peer
+        case 3: kind = .key(KeyID(number: try reader.signed("key")))
+        default: throw reader.failure("credential: unknown")
+        }
+        address = try reader.optionalText("address")
+    }
+}

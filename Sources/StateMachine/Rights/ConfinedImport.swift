@@ -1,0 +1,70 @@
+/// An import names its own ids and authors. What its key does not allow is taken out, and named, before any row of the
+/// store is compared with it.
+extension ApplyContext {
+    private var narrowPermit: Permit? { admission.permit.flatMap { $0.rights.contains(.admin) ? nil : $0 } }
+
+    func admits(imported memory: Memory, _ report: inout ImportReport) throws(StoreError) -> Bool {
+        guard let permit = narrowPermit, let objection = try objection(of: permit, toRow: memory) else { return true }
+        report.refuse(memory, "denied by " + objection)
+        return false
+    }
+
+    private func objection(of permit: Permit, toRow row: Memory) throws(StoreError) -> String? {
+        if let objection = objection(toWritingIn: row.namespace) { return objection }
+        let names: [String?] = [
+            MetadataFields(metadata: row.metadata).agentID, row.metadataObject[Authorship.writerKey]?.stringValue,
+        ]
+        for case let name? in names where !permit.may(.admin, in: row.namespace) {
+            if let objection = objection(toActingFor: name) { return objection }
+        }
+        let (live, archived) = (try memory(id: row.id)?.memory, try archivedRow(row.id)?.memory)
+        let holders: [Memory] = [live, archived].compactMap { $0 }
+        // Aliases outlast their entity, and would come to whoever takes its id.
+        let hasAliases = try self.row("SELECT 1 FROM aliases WHERE entity_id = ?1 LIMIT 1", [.text(row.id)]) { _ in true
+        }
+        let isFree = holders.isEmpty ? hasAliases == nil : holders.allSatisfy { permit.may(.write, in: $0.namespace) }
+        return isFree ? nil : Permit.objectionPrefix + "it has no right to this id"
+    }
+
+    /// Call it when the memories are in, because the other lists hang on them.
+    func confine(_ rows: inout ImportCommand, _ rest: inout MovedRows?, _ report: inout ImportReport) throws(StoreError)
+    {
+        guard let permit = narrowPermit else { return }
+        for row in exchange(&rows.archived, with: []) where try admits(imported: row.memory, &report) {
+            rows.archived.append(row)
+        }
+        let arriving = rows.archived.map(\.memory)
+        func keep<Row>(
+            _ list: inout [Row], _ name: String, _ need: (Row) -> (role: Access, id: String)?
+        ) throws(StoreError) {
+            let sent = exchange(&list, with: [])
+            for row in sent {
+                guard let (role, id) = need(row), let namespace = try namespace(of: report.surviving(id), arriving)
+                else { continue }
+                if permit.may(role, in: namespace) { list.append(row) }
+            }
+            guard list.count < sent.count else { return }
+            report.errors.add(
+                "\(sent.count - list.count) of \(name): the key has no right to them, or their memory is missing")
+        }
+        func need(_ link: ImportedLink) -> (role: Access, id: String)? {
+            (link.observedBy.flatMap(objection(toActingFor:)) == nil ? .write : .admin, link.key.sourceID)
+        }
+        try keep(&rows.links, "links", need)
+        try keep(&rows.aliases, "aliases") { (.write, $0.entityID) }
+        try keep(&rows.standards, "standards") { permit.may(.admin, in: $0.namespace) ? (.write, $0.memoryID) : nil }
+        guard var moved = rest else { return }
+        try keep(&moved.archivedLinks, "archived_links", need)
+        try keep(&moved.linkHistory, "link_history", need)
+        try keep(&moved.setLives, "set_lives") { (.write, $0.key) }
+        // These hold other agents' votes and addresses.
+        try keep(&moved.requests, "pending") { _ in nil }
+        try keep(&moved.subscriptions, "subscriptions") { _ in nil }
+        rest = moved
+    }
+
+    private func namespace(of id: String, _ arriving: [Memory]) throws(StoreError) -> String? {
+        if let live = try memory(id: id) { return live.memory.namespace }
+        return try archivedRow(id)?.memory.namespace ?? arriving.first { $0.id.hasSameBytes(as: id) }?.namespace
+    }
+}

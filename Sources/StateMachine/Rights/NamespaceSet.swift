@@ -1,0 +1,89 @@
+/// The namespaces in which a key has some right. Wherever a set is optional, nil stands for all namespaces.
+public struct NamespaceSet: Hashable, Sendable {
+    fileprivate var names: [String] = []
+    /// All that lies below these belongs to the set.
+    fileprivate var roots: [String] = []
+
+    init?(_ access: Access, by grants: [Grant]) {
+        for grant in grants where grant.roles.implied.contains(access) {
+            if grant.pattern == Grant.everywhere { return nil }
+            // The store keeps a namespace as it was first typed, with its accents composed or not.
+            let spellings = ComposedText.variants(of: grant.root)
+            names += spellings
+            if grant.isSubtree { roots += spellings }
+        }
+    }
+
+    public var isEmpty: Bool { names.isEmpty }
+
+    public func contains(_ namespace: String) -> Bool {
+        if names.contains(where: { $0.hasSameBytes(as: namespace) }) { return true }
+        return roots.contains { root in
+            guard namespace.utf8.starts(with: root.utf8) else { return false }
+            return namespace.utf8.dropFirst(root.utf8.count).first == UInt8(ascii: "/")
+        }
+    }
+}
+
+extension QueryParts {
+    /// `NamespaceSet.contains` as SQL.
+    mutating func require(_ column: String, within set: NamespaceSet?) {
+        guard let set else { return }
+        // The plus keeps SQLite from choosing an index for this, so a query has the same plan for every key.
+        var choices: [String] = set.names.map { _ in "+\(column) = ?" }
+        var texts = set.names
+        for root in set.roots {
+            choices.append("(+\(column) >= ? AND +\(column) < ?)")
+            texts += [root + "/", root + "0"]
+        }
+        require(choices.isEmpty ? "0" : "(\(choices.joined(separator: " OR ")))", with: texts.map { .text($0) })
+    }
+}
+
+extension StoreReader {
+    /// The same state, in which only these namespaces exist.
+    public func confined(to namespaces: NamespaceSet?) -> StoreReader {
+        var reader = self
+        reader.namespaces = namespaces
+        return reader
+    }
+
+    public func reaches(_ namespace: String) -> Bool { namespaces?.contains(namespace) ?? true }
+
+    /// What is left of a change for this reader; nil when it happened out of its reach.
+    public func confined(_ change: Change) throws(StoreError) -> Change? {
+        guard namespaces != nil else { return change }
+        func isLive(_ id: String?) throws(StoreError) -> Bool {
+            try memory(id: id ?? "").map { reaches($0.namespace) } ?? false
+        }
+        var seen = change
+        switch change.kind {
+        case .stored, .restored, .deleted, .archived, .expired, .queued, .voted, .decided:
+            if let before = change.before, !reaches(before.namespace) { seen.before = nil }
+            // A memory that was moved away has changed the namespace that it left.
+            if change.other.map(reaches) != true { seen.other = seen.before?.namespace }
+            return seen.other == nil ? nil : seen
+        case .linked, .unlinked, .invalidated:
+            guard try isLive(change.id), try isLive(change.other) else { return nil }
+            return change
+        case .aliased: return try isLive(change.id) ? change : nil
+        case .standardSet, .standardCleared:
+            if try !isLive(change.other) { seen.other = nil }
+            return reaches(change.id) ? seen : nil
+        case .purged, .key, .signer: return nil
+        }
+    }
+
+    /// The number of rows within reach that match, counted up to a limit.
+    func rowsInReach(
+        matching words: String, _ directory: RowDirectory, _ filter: RowFilter, limit: Int
+    ) throws(StoreError) -> Int {
+        let statement = try database.statement(
+            "SELECT count(*) FROM (SELECT 1 FROM memories_fts WHERE memories_fts MATCH ? AND row_passes(rowid) LIMIT ?)"
+        )
+        return try database.rowTest.with({ directory.packed($0).map(filter.passes) ?? false }) {
+            () throws(StoreError) in
+            Int(try rows(statement, [.text(words), .integer(Int64(limit))]).first ?? 0)
+        }
+    }
+}

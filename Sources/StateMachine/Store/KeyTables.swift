@@ -1,0 +1,30 @@
+/// The replicated tables of feature level 5, and the step that makes them.
+extension Table {
+    /// `body` is an encoded `AccessKey`.
+    static let accessKeys = Table(24, "access_keys", key: ["id"], ["body"])
+    /// One row from the first key on: a `KeyRing.Mode`.
+    static let keyMode = Table(25, "key_mode", key: ["one"], ["mode"])
+    /// The key with which a subscription ends.
+    static let keySubscriptions = Table(26, "key_subscriptions", key: ["subscription_id"], ["key_id"])
+    /// The `Credential` of each entry that has rows in the stream of changes.
+    static let askers = Table(27, "askers", key: ["entry_index"], ["credential"])
+    /// The public keys of agents that sign.
+    static let signers = Table(28, "signers", key: ["name"], ["public_key", "revoked"])
+
+    static let ofKeys = [accessKeys, keyMode, keySubscriptions, askers, signers]
+
+    static let keyDefinitions = [
+        "CREATE TABLE access_keys (id INTEGER PRIMARY KEY, body BLOB NOT NULL)",
+        "CREATE TABLE key_mode (one INTEGER PRIMARY KEY CHECK (one = 1), mode INTEGER NOT NULL)",
+        "CREATE TABLE key_subscriptions (subscription_id TEXT PRIMARY KEY, key_id INTEGER NOT NULL) WITHOUT ROWID",
+        "CREATE TABLE askers (entry_index INTEGER PRIMARY KEY, credential BLOB NOT NULL)",
+        "CREATE TABLE signers (name TEXT PRIMARY KEY, public_key BLOB NOT NULL, revoked INTEGER NOT NULL) WITHOUT ROWID",
+    ]
+}
+
+extension ApplyContext {
+    func addKeyTables() throws(StoreError) {
+        for definition in Table.keyDefinitions { try database.execute(definition) }
+        try setSchemaVersion(meta.hasWords ? Schema.keysAndWordsVersion : Schema.keysVersion)
+    }
+}
