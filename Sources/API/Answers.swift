@@ -41,6 +41,14 @@ extension APIResponse {
         switch reason {
         case .invalid(let text): return .error(400, text)
         case .denied(let text): return .error(403, text)
+        case .notAdmitted:
+            var failure = APIFailure.error(401, OperationError.notAdmittedText)
+            failure.response.add("www-authenticate", "Bearer")
+            return failure
+        case .limited(let text, let seconds):
+            var failure = APIFailure.error(429, text)
+            failure.response.add("retry-after", String(seconds))
+            return failure
         case .notFound(let text): return .error(404, text)
         case .conflict(let text): return .error(409, text)
         case .tooLarge(let text): return .error(413, text)

@@ -10,7 +10,7 @@ public struct MemoryAPI: Sendable {
     private let router: Router
     private let counters: RequestCounters
 
-    /// - Parameter rights: what everybody who reaches this door may do.
+    /// - Parameter rights: what a caller at this door may do at most.
     public init(_ operations: MemoryOperations, rights: Access = .all) {
         self.operations = operations
         self.rights = rights
@@ -35,7 +35,30 @@ public struct MemoryAPI: Sendable {
     private func answer(_ request: APIRequest) async -> APIResponse {
         // Any OPTIONS is answered before routing, as the outermost layer of v0.6.3 does.
         if request.method == "OPTIONS" { return APIResponse(status: 200) }
-        switch router.match(method: request.method, path: request.path) {
+        let match = router.match(method: request.method, path: request.path)
+        var caller = stranger(request)
+        let proofs = Proofs(request)
+        if operations.isOpen(to: proofs) || request.path == "/api/v1/health" {
+            return await answer(request, match, caller)
+        }
+        // As in v0.6.3, the key is looked at first, so that an unknown path is 401 too.
+        var access = Access.open
+        if case .route(let route, _, _) = match {
+            access = route.access
+            if route.terms == .consistency, request.headers["x-consistency"] == "stale" {
+                caller.consistency = .stale(ageMillisecondsMax: nil)
+            }
+        }
+        do { caller = try await operations.admit(caller, by: proofs, for: access) } catch { return APIResponse(error) }
+        caller.ticket?.spend(bytes: request.body.count)
+        let response = await answer(request, match, caller)
+        caller.ticket?.spend(bytes: response.body.count)
+        if response.stream == nil { caller.ticket?.finish() }
+        return response
+    }
+
+    private func answer(_ request: APIRequest, _ match: Router.Match, _ admitted: Caller) async -> APIResponse {
+        switch match {
         case .unknownPath:
             counters.countUnrouted()
             return APIResponse(status: 404)
@@ -50,7 +73,8 @@ public struct MemoryAPI: Sendable {
             let response: APIResponse
             do {
                 response = try await route.handler(
-                    RouteCall(request, parameter: parameter, try caller(of: request, route), operations, counters))
+                    RouteCall(
+                        request, parameter: parameter, try caller(admitted, of: request, route), operations, counters))
             } catch {
                 response = APIResponse(error)
             }
@@ -59,12 +83,19 @@ public struct MemoryAPI: Sendable {
         }
     }
 
-    private func caller(of request: APIRequest, _ route: Route) throws -> Caller {
+    /// The caller before anything is proven.
+    private func stranger(_ request: APIRequest) -> Caller {
         // As in v0.6.3, a name that is not printable ASCII counts as absent.
         let name = request.headers["x-agent-id"].flatMap { name in
             name.utf8.allSatisfy { ASCII.isVisible($0) || $0 == 0x20 || $0 == 0x09 } ? name : nil
         }
         var caller = Caller(rights: rights, name: name, client: request.client)
+        caller.address = request.source.address
+        return caller
+    }
+
+    private func caller(_ admitted: Caller, of request: APIRequest, _ route: Route) throws -> Caller {
+        var caller = admitted
         try caller.require(route.access)
         switch route.terms {
         case .consistency: caller.consistency = try ConsistencyHeader.read(request)

@@ -46,6 +46,6 @@ struct Route: Sendable {
     static let all = Array(
         [
             compatible, MessageRoutes.ofSDKs, TransferRoutes.ofDatabases, NodeRoutes.all, MembershipRoutes.all,
-            RegisterRoutes.all,
+            RegisterRoutes.all, KeyRoutes.all, AuditRoutes.all,
         ].joined())
 }

@@ -28,6 +28,7 @@ struct FederatedService<Base: MemoryService>: MemoryService {
     }
 
     func featureLevel() -> UInt16 { base.featureLevel() }
+    func keyRing() -> KeyRing { base.keyRing() }
     func recentDigests() -> [RecentDigests.Entry] { base.recentDigests() }
     func enqueueTouch(ids: [String]) { base.enqueueTouch(ids: ids) }
     func readBarrier(

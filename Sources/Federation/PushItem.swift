@@ -154,7 +154,7 @@ extension StoreReader {
             ]
             return [PushItem(.aliases, change, id: "\(change.id) \(change.other ?? "")", json: json.encoded())]
         // Each store collects, purges and counts votes by itself.
-        case .expired, .purged, .voted, .stored, .restored, .deleted, .archived: return []
+        case .expired, .purged, .key, .signer, .voted, .stored, .restored, .deleted, .archived: return []
         }
     }
 }

@@ -18,6 +18,10 @@ extension JSONWriter {
         beginObject()
         key("access_count")
         integer(memory.accessCount)
+        if let signer = memory.attestedBy {
+            key("attested")
+            string(signer)
+        }
         key("confidence")
         double(memory.confidence)
         key("content")

@@ -1,26 +1,21 @@
 /// Who asks, and on which terms. A surface makes it once for a request, and operations know nothing else about it.
 
-/// What a caller may do, or what a route needs.
-public struct Access: OptionSet, Hashable, Sendable {
-    public let rawValue: UInt8
-    public init(rawValue: UInt8) { self.rawValue = rawValue }
-
-    /// Everybody may ask how a node is.
-    public static let open: Access = []
-    public static let read = Access(rawValue: 1)
-    public static let write = Access(rawValue: 2)
-    /// Deciding what waits for approval.
-    public static let approve = Access(rawValue: 4)
-    /// Changing the cluster, and looking into its workings.
-    public static let admin = Access(rawValue: 8)
-    public static let all: Access = [.read, .write, .approve, .admin]
-}
-
 public struct Caller: Sendable {
+    /// What the caller has proven. Only `MemoryOperations.admit` raises it.
+    enum Identity {
+        case keyless, shared, peer
+        case key(Permit)
+    }
+
+    var identity = Identity.keyless
+    /// The IP address that it comes from; nil on this machine's own socket.
+    public var address: String?
+    /// It is there when its key has limits.
+    public internal(set) var ticket: KeyTicket?
     /// The connection or session that waits for the answer.
     public var client: (any WaitingClient)?
     public var rights: Access
-    /// The name that the caller gave at the door. Nothing attests it.
+    /// The agent of its key, or else the name that it gave at the door, which nothing attests.
     public var name: String?
     /// The agent in whose name this one request is made. It goes before `name`.
     public var claim: String?
@@ -52,10 +47,31 @@ public struct Caller: Sendable {
     }
 
     /// The agent that the caller says it is, unless that is no valid id.
-    var saidName: String? { (claim?.nonEmpty ?? name).flatMap { Validation.agentID($0) == nil ? $0 : nil } }
+    var saidName: String? {
+        permit?.key.agentID ?? (claim?.nonEmpty ?? name).flatMap { Validation.agentID($0) == nil ? $0 : nil }
+    }
+
+    var permit: Permit? { if case .key(let permit) = identity { permit } else { nil } }
+    var isKeyless: Bool { if case .keyless = identity { true } else { false } }
+    /// nil: it may read all namespaces.
+    var readable: NamespaceSet? { permit?.namespaces(for: .read) }
+
+    func require(_ role: Access, in namespace: String) throws(OperationError) {
+        if let objection = permit?.objection(to: role, in: namespace) { throw OperationError(.denied(by: objection)) }
+    }
+
+    /// A key acts in the name of its agent alone.
+    func checkClaim() throws(OperationError) {
+        guard let agent = permit?.key.agentID, let claim = claim?.nonEmpty, claim != agent else { return }
+        throw OperationError(
+            .denied("the key belongs to '\(agent)', and cannot act as '\(Validation.shortened(claim))'"))
+    }
 
     public func require(_ access: Access) throws(OperationError) {
-        guard rights.isSuperset(of: access) else { throw OperationError(.denied("the caller has no right to do this")) }
+        if rights.isSuperset(of: access) { return }
+        let place = access.isDisjoint(with: .clusterWide) ? "" : " in **"
+        throw OperationError(
+            .denied("the caller has no right to do this: it needs \(access.names.joined(separator: " and "))\(place)"))
     }
 
     /// For the further commands of one request, which must not be taken for repetitions of its first.
@@ -66,7 +82,11 @@ public struct Caller: Sendable {
     }
 
     /// For what follows from a write, and has to be done although its client has left.
-    var detached: Caller { Caller(rights: rights, name: name) }
+    var detached: Caller {
+        var caller = Caller(rights: rights, name: name)
+        (caller.identity, caller.address) = (identity, address)
+        return caller
+    }
 
     func milliseconds(atMost limit: Int) -> Int {
         guard let deadline else { return limit }
@@ -77,6 +97,7 @@ public struct Caller: Sendable {
 extension MemoryOperations {
     /// The claim, else the name, else an anonymous id. An empty text falls through; an invalid one never does.
     func agentID(of caller: Caller) throws(OperationError) -> String {
+        try caller.checkClaim()
         if let claimed = caller.claim?.nonEmpty ?? caller.name?.nonEmpty {
             try check(Validation.agentID(claimed), of: "agent_id")
             return claimed

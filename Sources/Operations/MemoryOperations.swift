@@ -12,6 +12,8 @@ public final class MemoryOperations: Sendable {
     let embedding: EmbeddingService?
     let options: OperationOptions
     public let peers: PeerFacts?
+    let keyMeters: KeyMeters
+    let doorCounts: DoorCounts
 
     /// - Parameters:
     ///   - cluster: nil when membership cannot be seen or changed through this node.
@@ -26,6 +28,8 @@ public final class MemoryOperations: Sendable {
         self.embedding = embedding
         self.options = options
         self.peers = peers
+        keyMeters = KeyMeters(clock: options.steadyClock)
+        doorCounts = DoorCounts(clock: options.steadyClock)
     }
 
     /// One reading of the cluster's clock.
@@ -71,21 +75,28 @@ public final class MemoryOperations: Sendable {
         _ name: String, _ caller: Caller, after barrier: StateStamp? = nil, isBrief: Bool = false,
         _ body: @escaping Read<Value>
     ) async throws(OperationError) -> Stamped<Value> {
-        let position = caller.asAgent
+        let (position, namespaces) = (caller.asAgent, caller.readable)
         try check(position.flatMap(Validation.namespace), of: "as_agent")
         let stamping: Read<Stamped<Value>> = { (reader) throws(StoreError) in
             var stamp = barrier ?? StateStamp(appliedIndex: 0)
             stamp.appliedIndex = reader.appliedIndex
-            return Stamped(value: try body(reader.looking(from: position)), stamp: stamp)
+            return Stamped(value: try body(reader.looking(from: position).confined(to: namespaces)), stamp: stamp)
         }
+        let result: Stamped<Value>
         do throws(ServiceError) {
-            if isBrief, let result = try service.readIfIdle(stamping) { return result }
-            let wait = Duration.milliseconds(caller.milliseconds(atMost: options.readTimeoutMilliseconds))
-            return try await service.read(
-                ReadTurn(client: caller.client, name: name, deadline: .now + wait), in: nil, stamping)
+            if isBrief, let brief = try service.readIfIdle(stamping) {
+                result = brief
+            } else {
+                let wait = Duration.milliseconds(caller.milliseconds(atMost: options.readTimeoutMilliseconds))
+                result = try await service.read(
+                    ReadTurn(client: caller.client, name: name, deadline: .now + wait), in: nil, stamping)
+            }
         } catch {
             throw failure(error, during: name)
         }
+        // The door may have judged by an older state than the one that was read.
+        try readmit(caller)
+        return result
     }
 
     /// For what an answer can do without. A failure of the store is logged all the same.
@@ -105,10 +116,12 @@ public final class MemoryOperations: Sendable {
         mayMissQuorum: Bool = false, terms: CommandTerms = CommandTerms()
     ) async throws(OperationError) -> Committed {
         try caller.require(access)
+        try caller.checkClaim()
         var envelope = CommandEnvelope(
             timeNanoseconds: now.nanoseconds, idempotency: terms.isDryRun ? nil : caller.idempotency, command: command,
             caller: caller.saidName)
         envelope.terms = try await proposable(terms, caller)
+        if needsCredential(command, caller) { envelope.credential = try await credential(of: caller) }
         // Where there is no table for them yet, the backlog brings the vectors later.
         if let embedding, !texts.isEmpty, service.hasBaseline() { envelope.vectors = await embedding.attachment(texts) }
         let committed: Committed
@@ -118,6 +131,7 @@ public final class MemoryOperations: Sendable {
         } catch {
             throw failure(error, during: "write")
         }
+        if case .refused(.notAdmitted, _) = committed.outcome { throw notAdmitted() }
         if !mayMissQuorum, let quorum = committed.quorum, let reason = quorum.missReason {
             throw OperationError(.quorumNotMet(quorum, reason: reason), at: committed.stamp)
         }

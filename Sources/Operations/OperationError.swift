@@ -9,6 +9,9 @@ public struct OperationError: Error, Sendable, CustomStringConvertible {
         case tooLarge(String)
         case notFound(String)
         case denied(String)
+        /// The caller has no valid key. Absent, unknown, revoked and expired ones are not told apart.
+        case notAdmitted
+        case limited(String, retrySeconds: Int)
         /// Something else is in the way.
         case conflict(String)
         case versionConflict(current: Memory, expected: UInt64)
@@ -19,6 +22,11 @@ public struct OperationError: Error, Sendable, CustomStringConvertible {
         case failed(String)
         case service(ServiceError)
         case cluster(ClusterRefusal)
+
+        static func denied(by objection: String, action: String = "") -> Reason {
+            .denied(
+                "\(action)denied by \(objection.hasPrefix(Permit.objectionPrefix) ? "" : "governance: ")\(objection)")
+        }
     }
 
     public var reason: Reason
@@ -31,6 +39,12 @@ public struct OperationError: Error, Sendable, CustomStringConvertible {
     init(_ reason: Reason, at stamp: StateStamp? = nil) {
         self.reason = reason
         self.stamp = stamp
+    }
+
+    public static let notAdmittedText = "missing or invalid API key"
+
+    static func limited(_ subject: String, to limit: String, seconds: Int) -> OperationError {
+        OperationError(.limited("\(subject) is limited to \(limit); try again in \(seconds) s", retrySeconds: seconds))
     }
 
     static func invalid(_ text: String) -> OperationError { OperationError(.invalid(text)) }
@@ -58,7 +72,7 @@ extension MemoryOperations {
         case .titleTaken(let title, let namespace, let ownerID):
             return .conflict("title '\(title)' already exists in namespace '\(namespace)' (memory \(ownerID))")
         case .idempotencyMismatch: return .unprocessable("Idempotency-Key was used before for a different request")
-        case .denied(let reason): return .denied("denied by governance: \(reason)")
+        case .denied(let reason): return .denied(by: reason)
         case .stored, .storedBatch, .updated, .deleted, .touched, .registerSet, .versionConflict, .registerConflict,
             .idTaken, .none, .queued, .voted, .decided, .promoted, .linked, .counted, .invalidated, .entity,
             .standardSet, .archived, .imported, .pushed, .merged:
@@ -74,6 +88,9 @@ extension MemoryOperations {
         case .alreadyDecided: .conflict("already decided: status=\(detail)")
         case .wrongApprover, .voterUnknown: .denied("approve rejected: \(refusal) (\(detail))")
         case .ownRequest: .denied("approve rejected: '\(detail)' asked for this, and somebody else has to approve it")
+        case .notAdmitted: .notAdmitted
+        case .keyConflict: .conflict(detail)
+        case .badSignature: .unprocessable("invalid signature: \(detail)")
         case .notExecuted: .failed("approved but execution failed")
         case .notAnEntity: .conflict("title is taken by a non-entity memory (\(detail))")
         case .ownParent: .invalid("namespace cannot be its own parent")

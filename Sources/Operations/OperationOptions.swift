@@ -24,12 +24,15 @@ public struct OperationOptions: Sendable {
     /// How long a read may wait to be fresh enough, milliseconds.
     public var readTimeoutMilliseconds: Int
     public var logger: Logger
+    public var door: DoorOptions
+    /// The limits of keys go by this clock, which nobody sets.
+    var steadyClock: @Sendable () -> ContinuousClock.Instant = { .now }
 
     public init(
         clockNanoseconds: @escaping @Sendable () -> Int64 = OperationOptions.wallClockNanoseconds,
         random: @escaping @Sendable () -> UInt64 = OperationOptions.systemRandom,
         timeToLive: TimeToLive = TimeToLive(), archivesOnCollect: Bool = true, writeTimeoutMilliseconds: Int = 10_000,
-        readTimeoutMilliseconds: Int = 5_000,
+        readTimeoutMilliseconds: Int = 5_000, door: DoorOptions = DoorOptions(),
         logger: Logger = Logger(label: "mneme.api")
     ) {
         self.clockNanoseconds = clockNanoseconds
@@ -38,6 +41,7 @@ public struct OperationOptions: Sendable {
         self.archivesOnCollect = archivesOnCollect
         self.writeTimeoutMilliseconds = writeTimeoutMilliseconds
         self.readTimeoutMilliseconds = readTimeoutMilliseconds
+        self.door = door
         self.logger = logger
     }
 

@@ -63,12 +63,15 @@ extension MemoryOperations {
     public func piece<Row>(
         of rows: PinnedRows<Row>, _ caller: Caller, encode: @escaping @Sendable ([Row]) -> [UInt8]
     ) async throws(OperationError) -> (bytes: [UInt8], rest: PinnedRows<Row>?) {
+        try readmit(caller)
         do throws(ServiceError) {
             // There is no deadline, because an answer that has begun can no longer be refused.
             return try await service.read(ReadTurn(client: caller.client, name: "piece"), in: rows.state) {
                 (reader) throws(StoreError) in
                 let (found, rest) = try rows.cursor.next(reader, PageLimits.pieceBytes)
-                return (encode(found), rest.map { PinnedRows(cursor: $0, state: rows.state) })
+                let bytes = encode(found)
+                caller.ticket?.spend(bytes: bytes.count)
+                return (bytes, rest.map { PinnedRows(cursor: $0, state: rows.state) })
             }
         } catch {
             throw OperationError(.service(error))

@@ -136,6 +136,8 @@ public protocol MemoryService: Sendable {
     func submit(_ envelope: CommandEnvelope, timeoutMilliseconds: Int) async throws(ServiceError) -> Committed
     /// Commands up to this level can be submitted: every member's build knows them.
     func featureLevel() -> UInt16
+    /// The keys as this node knows them, at least as new as any row that was read before.
+    func keyRing() -> KeyRing
     /// What this node's state was after each of the last entries.
     func recentDigests() -> [RecentDigests.Entry]
     /// Proposes recall bookkeeping without waiting; dropped when there is no leader or too much is queued.

@@ -6,7 +6,7 @@ import Operations
 
 enum MembershipRoutes {
     static let all = [
-        Route("GET", "/cluster/v1/members", .open, members),
+        Route("GET", "/cluster/v1/members", .monitor, members),
         Route("POST", "/cluster/v1/members", .admin, add),
         Route("DELETE", "/cluster/v1/members/{id}", .admin, remove),
         Route("POST", "/cluster/v1/members/{id}/promote", .admin, promote),

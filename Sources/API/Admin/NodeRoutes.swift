@@ -6,8 +6,8 @@ import Operations
 
 enum NodeRoutes {
     static let all = [
-        Route("GET", "/cluster/v1/status", .open, status),
-        Route("GET", "/cluster/v1/metrics", .open, ownMetrics),
+        Route("GET", "/cluster/v1/status", .monitor, status),
+        Route("GET", "/cluster/v1/metrics", .monitor, ownMetrics),
         Route("GET", "/cluster/v1/digests", .admin, digests),
         Route("GET", "/cluster/v1/digests/{table}", .admin, rowDigests),
         Route("GET", "/cluster/v1/webhooks", .admin, webhooks, terms: .consistency),
@@ -22,7 +22,7 @@ enum NodeRoutes {
             "applied_index": .number(status.appliedIndex), "clock": document(status.clock),
             "cluster_id": .string(status.clusterID),
             "commit_index": .number(status.commitIndex), "digest": .string(status.digest),
-            "federation": federation,
+            "federation": federation, "keys": call.operations.doorStanding.json,
             "first_index": .number(status.firstIndex), "last_index": .number(status.lastIndex),
             "leader_id": .number(status.leaderID), "log_bytes": .number(status.logBytes),
             "membership": .string(status.membership), "node_id": .number(status.nodeID),
@@ -92,6 +92,7 @@ enum NodeRoutes {
     static func metrics(after start: PrometheusText, _ call: RouteCall) async -> APIResponse {
         var text = start
         call.counters.write(to: &text)
+        call.operations.doorStanding.write(to: &text)
         write(await call.operations.peerViews(call.caller), to: &text)
         text.append(await call.operations.metricsText(call.caller))
         return APIResponse(

@@ -7,8 +7,8 @@ import Operations
 enum InfoRoutes {
     static let all = [
         Route("GET", "/api/v1/health", .open, health),
-        Route("GET", "/metrics", .open, metrics),
-        Route("GET", "/api/v1/metrics", .open, metrics),
+        Route("GET", "/metrics", .monitor, metrics),
+        Route("GET", "/api/v1/metrics", .monitor, metrics),
         Route("GET", "/api/v1/capabilities", .open, capabilities),
         Route("GET", "/api/v1/stats", .read, stats),
     ]

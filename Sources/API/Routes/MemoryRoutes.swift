@@ -83,6 +83,7 @@ enum MemoryRoutes {
         input.priority = try fields.optionalInteger32("priority")
         input.confidence = try fields.optionalDouble("confidence")
         input.expiresAt = try fields.storedTime("expires_at")
+        input.signature = try MemorySignature.sent(fields.value("signature"))
         input.metadata = fields.present("metadata")
         let version = try VersionCondition.ifMatch(call.request.headers).expectedVersion
         let result = try await call.operations.update(
@@ -123,6 +124,7 @@ enum MemoryRoutes {
         input.metadata = fields.present("metadata") ?? input.metadata
         let agentID = try fields.optionalText("agent_id")
         input.scope = try fields.optionalText("scope")
+        input.signature = try MemorySignature.sent(fields.value("signature"))
         return (input, agentID)
     }
 
@@ -132,6 +134,10 @@ enum MemoryRoutes {
         writer.beginObject()
         writer.key("agent_id")
         writer.string(stored.agentID)
+        if let signature = input.signature {
+            writer.key("attested")
+            writer.string(signature.signer)
+        }
         writer.key("id")
         writer.string(stored.id)
         writer.key("namespace")

@@ -6,7 +6,7 @@ import Operations
 
 enum MessageRoutes {
     static let all = [
-        Route("POST", "/api/v1/notify", .write, notify),
+        Route("POST", "/api/v1/notify", .notify, notify, terms: .idempotency),
         Route("GET", "/api/v1/inbox", .read, inbox),
         Route("POST", "/api/v1/subscriptions", .write, subscribe),
         Route("DELETE", "/api/v1/subscriptions", .write, unsubscribe),

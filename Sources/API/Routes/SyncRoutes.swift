@@ -7,8 +7,8 @@ import Operations
 enum SyncRoutes {
     static let all = [
         // A peer's `Idempotency-Key` names the memory, in any script, and comes again with each change of it.
-        Route("POST", "/api/v1/sync/push", [.write, .approve], push, terms: .ignored),
-        Route("GET", "/api/v1/sync/since", .read, since),
+        Route("POST", "/api/v1/sync/push", .sync, push, terms: .ignored),
+        Route("GET", "/api/v1/sync/since", .sync, since, terms: .consistency),
     ]
 
     private static func push(_ call: RouteCall) async throws -> APIResponse {

@@ -45,6 +45,7 @@ enum MemoryTools {
         input.metadata = .object(call.object("metadata") ?? JSONObject())
         input.scope = call.text("scope") ?? input.metadata["scope"]?.stringValue
         input.replacesRank = true
+        input.signature = try MemorySignature.sent(call.arguments["signature"])
         return input
     }
 
@@ -78,6 +79,7 @@ enum MemoryTools {
         input.expiresAt = try call.time("expires_at") ?? call.text("expires_at")
         input.clearsExpiry = call.arguments["expires_at"]?.isNull ?? false
         input.metadata = call.object("metadata").map { .object($0) }
+        input.signature = try MemorySignature.sent(call.arguments["signature"])
         let updated = try await call.operations.update(
             id: id, input, expectedVersion: call.expectedVersion(), call.claimant)
         return ["memory": versioned(updated.value), "updated": true]

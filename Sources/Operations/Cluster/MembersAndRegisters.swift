@@ -16,7 +16,7 @@ extension MemoryOperations {
     public func change(
         _ plan: MembershipPlan, waitMilliseconds: Int, _ caller: Caller
     ) async throws(OperationError) -> MembershipOutcome {
-        let (cluster, wait) = (try administered(by: caller), caller.milliseconds(atMost: waitMilliseconds))
+        let (cluster, wait) = (try await administered(by: caller), caller.milliseconds(atMost: waitMilliseconds))
         do { return try await cluster.change(plan, waitMilliseconds: wait) } catch {
             throw OperationError(.cluster(error))
         }
@@ -26,17 +26,19 @@ extension MemoryOperations {
     public func transferLeadership(
         to target: UInt64?, waitMilliseconds: Int, _ caller: Caller
     ) async throws(OperationError) -> TransferOutcome {
-        let (cluster, wait) = (try administered(by: caller), caller.milliseconds(atMost: waitMilliseconds))
+        let (cluster, wait) = (try await administered(by: caller), caller.milliseconds(atMost: waitMilliseconds))
         do { return try await cluster.transfer(to: target, waitMilliseconds: wait) } catch {
             throw OperationError(.cluster(error))
         }
     }
 
-    private func administered(by caller: Caller) throws(OperationError) -> any ClusterService {
+    private func administered(by caller: Caller) async throws(OperationError) -> any ClusterService {
         try caller.require(.admin)
         guard let cluster else {
             throw OperationError(.cluster(.unavailable("this node has no cluster whose members could be changed")))
         }
+        // A change of members is no command of the store, so apply does not judge its key.
+        try await confirm(caller)
         return cluster
     }
 
@@ -46,6 +48,7 @@ extension MemoryOperations {
         _ key: String, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(version: UInt64, value: [UInt8])> {
         try Self.checkRegister(key: key, valueBytes: 0)
+        if caller.readable != nil { try caller.require(.read, in: Permit.namespace(ofRegister: key)) }
         let found = try await query("register", caller, isBrief: true) { (reader, _) throws(StoreError) in
             try reader.register(key)
         }

@@ -6,14 +6,18 @@ extension MemoryOperations {
 
     /// Reads a row and the text index. That costs the same in a store of any size, so it never queues behind other reads.
     public func isHealthy(_ caller: Caller) async -> Bool {
-        await readIfPossible("health", caller, isBrief: true) { (reader) throws(StoreError) in
+        // The node reads for itself here, and the caller needs no key.
+        var node = caller
+        node.identity = .shared
+        return await readIfPossible("health", node, isBrief: true) { (reader) throws(StoreError) in
             try reader.integrityProbe()
         } != nil
     }
 
-    /// They are zero when the store does not answer.
+    /// They are zero when the store does not answer, and for a key that may not read everything.
     public func governanceCounts(_ caller: Caller) async -> (policies: Int, subscriptions: Int, pending: Int) {
-        await readIfPossible("capabilities", caller) { (reader) throws(StoreError) in
+        guard caller.readable == nil else { return (0, 0, 0) }
+        return await readIfPossible("capabilities", caller) { (reader) throws(StoreError) in
             (try reader.policyCount(), try reader.subscriptionCount(), try reader.pendingCount())
         } ?? (0, 0, 0)
     }

@@ -27,7 +27,9 @@ extension MemoryOperations {
     }
 
     public func agents(_ caller: Caller) async throws(OperationError) -> Stamped<[AgentRegistration]> {
-        try await query("agents", caller) { (reader, now) throws(StoreError) in try reader.agents(now: now.text) }
+        try await query("agents", caller) { (reader, now) throws(StoreError) in
+            try reader.confined(to: nil).agents(now: now.text).filter { caller.knows(agent: $0.agentID) }
+        }
     }
 
     /// - Parameter before: only what was requested before the action of this number.
@@ -81,7 +83,7 @@ extension MemoryOperations {
         case .voterUnknown: .denied("approve rejected: voter '\(detail)' is not a registered agent")
         case .notExecuted:
             .failed("approved but execution failed: \(detail); nothing changed and the action is still pending")
-        case .ownRequest: reason(refusal, detail: detail)
+        case .ownRequest, .notAdmitted, .keyConflict, .badSignature: reason(refusal, detail: detail)
         case .memoryMissing:
             .notFound(
                 "memory not found: \(detail); nothing was executed, and the action is pending until it is rejected")

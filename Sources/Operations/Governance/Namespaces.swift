@@ -56,6 +56,7 @@ extension MemoryOperations {
         try check(memoryID.flatMap(Validation.id))
         try check(parent.flatMap(Validation.namespace))
         let (policy, now) = (try governance.map(Self.policy), now())
+        if policy?.demandsSignature == true { try await requireSignatures(caller) }
         let command = StandardCommand(
             namespace: namespace, memoryID: memoryID, placeholderID: freshID(), parent: parent,
             policy: policy?.json.text, at: now.text)
@@ -75,6 +76,9 @@ extension MemoryOperations {
         let policy: GovernancePolicy
         do { policy = try GovernancePolicy(value) } catch { throw .invalid("invalid governance: \(error.reason)") }
         try check(policy.invalidity, of: "governance")
+        if let attested = value["attested"], attested.boolValue == nil {
+            throw .invalid("invalid governance: attested must be true or false")
+        }
         if case .agent(let id) = policy.approver { try check(Validation.agentID(id), of: "governance") }
         return policy
     }

@@ -81,10 +81,10 @@ extension MemoryOperations {
         try check(Validation.namespace(namespace), of: "namespace")
         let aliases = given.compactMap { WrittenText.trimmed($0).nonEmpty }
         try check(Validation.aliases(aliases))
-        var metadata = metadata
+        var metadata = caller.vouched(.object(metadata)).objectValue ?? metadata
         metadata["kind"] = "entity"
         // Unlike a memory, an entity gets no anonymous author.
-        if let agent = WrittenText.trimmed(caller.claim ?? caller.name ?? "").nonEmpty {
+        if let agent = WrittenText.trimmed(caller.permit?.key.agentID ?? caller.claim ?? caller.name ?? "").nonEmpty {
             try check(Validation.agentID(agent), of: "agent_id")
             if metadata["agent_id"] == nil { metadata["agent_id"] = .string(agent) }
         }

@@ -50,6 +50,7 @@ extension MemoryOperations {
 
     /// Removes what has expired, with as many commands as it takes, and returns the number.
     public func collectExpired(isDryRun: Bool = false, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
+        try caller.require(isDryRun ? .read : .write, in: Grant.everywhere)
         if isDryRun {
             return try await query("expired", caller) { (reader, now) throws(StoreError) in
                 try reader.expiredCount(at: now.text)

@@ -38,6 +38,7 @@ public struct CreateInput: Sendable {
     public var scope: String?
     /// Over an existing title, priority and confidence are replaced instead of raised, and the source stays.
     public var replacesRank = false
+    public var signature: MemorySignature?
 
     public init() {}
 
@@ -63,9 +64,10 @@ public struct CreateInput: Sendable {
     ///   - agentID: written into the metadata over whatever the caller put there; nil leaves the metadata as sent.
     ///   - scope: the same.
     func command(
-        id: String, nowNanoseconds: Int64, timeToLive: TimeToLive, agentID: String?, scope: String?
+        id: String, nowNanoseconds: Int64, timeToLive: TimeToLive, agentID: String?, scope: String?, _ caller: Caller
     ) -> StoreCommand {
-        var object = metadata.objectValue ?? JSONObject()
+        var object = caller.vouched(metadata).objectValue ?? JSONObject()
+        if let signature { object[MemorySignature.metadataKey] = signature.json }
         if let agentID { object["agent_id"] = .string(agentID) }
         if let scope { object["scope"] = .string(scope) }
         var expiry = expiresAt
@@ -93,6 +95,8 @@ public struct UpdateInput: Sendable {
     /// The memory never expires from now on. This goes before `expiresAt`.
     public var clearsExpiry = false
     public var metadata: JSONValue?
+    /// It covers the memory as it is after the update.
+    public var signature: MemorySignature?
 
     public init() {}
 
@@ -108,10 +112,13 @@ public struct UpdateInput: Sendable {
         return nil
     }
 
-    func command(id: String, at: String, expectedVersion: UInt64?) -> UpdateCommand {
-        UpdateCommand(
+    func command(id: String, at: String, expectedVersion: UInt64?, _ caller: Caller) -> UpdateCommand {
+        var command = UpdateCommand(
             id: id, title: title, content: content, tier: tier, namespace: namespace, tags: tags, priority: priority,
-            confidence: confidence, expiresAt: clearsExpiry ? "" : expiresAt, metadata: metadata?.objectValue?.text,
+            confidence: confidence, expiresAt: clearsExpiry ? "" : expiresAt,
+            metadata: metadata.map(caller.vouched)?.objectValue?.text,
             at: at, expectedVersion: expectedVersion)
+        if let signature { command.add(signature) }
+        return command
     }
 }

@@ -31,7 +31,8 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<Memory> {
         try check(Validation.id(id) ?? input.invalidity)
         let (target, now) = (try await target(id, caller), now())
-        let command = input.command(id: target.id, at: now.text, expectedVersion: expectedVersion)
+        let command = input.command(id: target.id, at: now.text, expectedVersion: expectedVersion, caller)
+        if input.signature != nil { try await requireSignatures(caller) }
         let texts = try await texts(after: command, caller)
         var terms = CommandTerms()
         if input.tier == .mid, let seconds = options.timeToLive.midSeconds {

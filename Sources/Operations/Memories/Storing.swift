@@ -28,7 +28,8 @@ extension MemoryOperations {
         try check(input.scope.flatMap(Validation.scope))
         let command = input.command(
             id: freshID(), nowNanoseconds: now.nanoseconds, timeToLive: options.timeToLive, agentID: agentID,
-            scope: input.scope)
+            scope: input.scope, caller)
+        if input.signature != nil { try await requireSignatures(caller) }
         var terms = CommandTerms()
         (terms.setLives, terms.replacesRank) = (input.setsLife ? [command.id] : [], input.replacesRank)
         let committed = try await submit(
@@ -70,9 +71,10 @@ extension MemoryOperations {
             if input.setsLife { terms.setLives.append(id) }
             commands.append(
                 input.command(
-                    id: id, nowNanoseconds: now.nanoseconds, timeToLive: options.timeToLive, agentID: nil,
-                    scope: nil))
+                    id: id, nowNanoseconds: now.nanoseconds, timeToLive: options.timeToLive,
+                    agentID: caller.permit?.key.agentID, scope: nil, caller))
         }
+        if inputs.contains(where: { $0.signature != nil }) { try await requireSignatures(caller) }
         guard !commands.isEmpty else { return Stamped(value: (0, errors)) }
         let committed = try await submit(.storeBatch(commands), caller, at: now, mayMissQuorum: true, terms: terms)
         guard case .storedBatch(let outcomes) = committed.outcome else { throw refusal(committed) }
@@ -93,6 +95,7 @@ extension MemoryOperations {
 
     private func bulkReason(_ outcome: Outcome) -> String {
         if case .idTaken(let id) = outcome { return "id \(id) already belongs to another memory" }
+        if case .refused(.badSignature, let reason) = outcome { return "invalid signature: \(reason)" }
         if case .denied(let reason) = outcome { return "store denied by \(reason)" }
         options.logger.error("unexpected outcome in a batch", metadata: ["outcome": "\(outcome)"])
         return "internal server error"
@@ -118,7 +121,7 @@ extension MemoryOperations {
         case .queued(let pendingID, let memoryID):
             committed.with(.waitsForApproval(pendingID: pendingID, memoryID: memoryID))
         case .denied(let reason):
-            throw OperationError(.denied("\(action.name) denied by governance: \(reason)"), at: committed.stamp)
+            throw OperationError(.denied(by: reason, action: action.name + " "), at: committed.stamp)
         default: throw refusal(committed)
         }
     }

@@ -73,7 +73,7 @@ extension MemoryOperations {
 
     private func localMemory(id: String, _ caller: Caller) async throws(OperationError) -> Memory? {
         try await read("lookup", caller.detached, isBrief: true) { (reader) throws(StoreError) in
-            try reader.memory(id: id)
+            try reader.memory(id: id).flatMap { reader.reaches($0.namespace) ? $0 : nil }
         }.value
     }
 }

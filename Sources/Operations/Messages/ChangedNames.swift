@@ -21,7 +21,7 @@ public struct ChangedNames: Sendable {
             if change.kind != .stored, change.kind != .restored { hasRemovals = true }
         case .linked, .unlinked, .invalidated: memoryIDs.formUnion([change.id, change.other ?? change.id])
         case .standardSet, .standardCleared: standards.insert(change.id)
-        case .queued, .voted, .decided, .purged, .aliased: break
+        case .queued, .voted, .decided, .purged, .aliased, .key, .signer: break
         }
     }
 }
@@ -37,7 +37,7 @@ extension MemoryOperations {
             var names = ChangedNames(last: page.last)
             // A position from the future belongs to a store that was replaced.
             names.isIncomplete = page.hasGap || page.changes.count == Self.changesMax || position ?? 0 > page.last
-            for change in page.changes { names.add(change) }
+            for change in page.changes { if let seen = try reader.confined(change) { names.add(seen) } }
             return names
         }
     }
@@ -47,7 +47,7 @@ extension MemoryOperations {
             var names: [String] = []
             while true {
                 let page = try reader.standardBindings(after: names.last ?? "", limit: PageLimits.rowsMax)
-                if page.isEmpty { return names }
+                if page.isEmpty { return names.filter(reader.reaches) }
                 names += page.map(\.namespace)
             }
         }

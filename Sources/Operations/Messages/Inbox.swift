@@ -39,9 +39,10 @@ extension MemoryOperations {
         (input.tags, input.priority, input.source) = (["_message"], min(max(1, priority), 10), "notify")
         input.metadata = ["message_kind": "notify", "recipient_agent_id": .string(target)]
         let command = input.command(
-            id: freshID(), nowNanoseconds: now.nanoseconds, timeToLive: options.timeToLive, agentID: sender, scope: nil)
+            id: freshID(), nowNanoseconds: now.nanoseconds, timeToLive: options.timeToLive, agentID: sender, scope: nil,
+            caller)
         // It goes as a batch of one, because a message never waits for approval.
-        let committed = try await submit(.storeBatch([command]), caller, at: now)
+        let committed = try await submit(.storeBatch([command]), caller, needs: .notify, at: now)
         if case .storedBatch(let outcomes) = committed.outcome, case .denied(let reason)? = outcomes.first {
             throw OperationError(.denied("notify denied by \(reason)"), at: committed.stamp)
         }

@@ -86,7 +86,12 @@ extension MemoryOperations {
     public func subscriptions(owner: String?, _ caller: Caller) async throws(OperationError) -> Stamped<[Subscription]>
     {
         try await query("subscriptions", caller) { (reader, _) throws(StoreError) in
-            try reader.subscriptions(owner: owner)
+            try reader.subscriptions(owner: owner).filter { subscription in
+                // The address of a webhook is often a secret itself.
+                guard let permit = caller.permit, !permit.rights.contains(.admin) else { return true }
+                return subscription.createdBy == permit.key.agentID
+                    && reader.reaches(subscription.namespaceFilter ?? Grant.everywhere)
+            }
         }
     }
 

@@ -115,7 +115,8 @@ extension MemoryOperations {
     public func export(_ caller: Caller) async throws(OperationError) -> Stamped<Export> {
         try await pagedQuery("export", caller) { (reader, now) throws(StoreError) in
             let selection = try reader.selectLive(now: now.text)
-            let cursors = reader.exportLists(now: now.text, withSubscriptions: caller.rights.contains(.admin))
+            let cursors = reader.exportLists(
+                now: now.text, withSubscriptions: caller.rights.contains(.admin) && self.isTrusted(caller))
             let memories = try selection.cursor.next(reader, PageLimits.loadedBytesMax)
             var export = Export(at: now.text, count: selection.count, memories: .loaded(memories.rows))
             var (isLoaded, bytesLeft) = (memories.rest == nil, PageLimits.loadedBytesMax)

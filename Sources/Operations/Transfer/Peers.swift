@@ -31,7 +31,7 @@ extension MemoryOperations {
     public func take(
         _ push: PeerPush, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(report: PushReport, receiver: String)> {
-        try caller.require([.write, .approve])
+        try caller.require(.sync)
         try Self.refusePosition(caller)
         try check(Validation.agentID(push.sender), of: "sender_agent_id")
         if let field = push.tooLongField {
@@ -51,7 +51,7 @@ extension MemoryOperations {
         for command in commands where !push.isDryRun {
             let embedded = command.memories.count > Self.pushTextsMax ? [] : command.memories.map(\.memory)
             let committed = try await submit(
-                .push(command), caller.withoutIdempotency, at: now,
+                .push(command), caller.withoutIdempotency, needs: .sync, at: now,
                 texts: embedded.map { EmbeddedText.of(title: $0.title, content: $0.content) })
             guard case .pushed(let part) = committed.outcome else { throw refusal(committed) }
             (report, stamp) = (report + part, committed.stamp)
@@ -66,7 +66,7 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<(memories: [Memory], limit: Int)> {
         try Self.refusePosition(caller)
         let limit = min(limit ?? Self.sinceDefault, StoreReader.limitMax)
-        return try await query("memories since", caller) { (reader, _) throws(StoreError) in
+        return try await query("memories since", caller, needs: .sync) { (reader, _) throws(StoreError) in
             guard let afterID else { return (try reader.memories(updatedAfter: since, limit: limit), limit) }
             return (try reader.memories(updatedSince: since, afterID: afterID, limit: limit), limit)
         }
