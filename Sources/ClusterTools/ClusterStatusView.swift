@@ -41,7 +41,7 @@ public struct ClusterStatusView: Sendable {
                 table.add([endpoint.description, "-", "-", "-", "-", "-", "-", "-", "-", "-", "-", reason])
             }
         }
-        return table.text + otherMembers + storage + peers + clusterWarning
+        return table.text + otherMembers + storage + peers + keys + clusterWarning
     }
 
     /// What each node keeps on its disk, and what waits there. Nodes of earlier builds do not say.

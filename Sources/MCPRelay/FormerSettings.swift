@@ -11,6 +11,9 @@ public struct FormerSettings {
     private let isCalledByFormerName: Bool
     private var texts: [String: String] = [:]
 
+    /// The single key that the server of v0.6.3 asks for.
+    public var apiKey: String? { texts["api_key"] }
+
     /// - Parameter isCalledByFormerName: only then is the file read, and a database looked for that nobody named.
     public init(_ environment: [String: String], isCalledByFormerName: Bool) {
         self.environment = environment.filter { !$0.value.isEmpty }

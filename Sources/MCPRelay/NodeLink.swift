@@ -128,6 +128,11 @@ actor NodeLink {
             let isInDoubt = (error as? ExchangeError)?.mayHaveTakenEffect ?? false
             throw Failure(reason: "\(error)", mayHaveTakenEffect: isInDoubt, isListening: isInDoubt)
         }
+        if response.header(MCPHeaders.outcome) == nil, [401, 403, 429].contains(response.status) {
+            throw Failure(
+                reason: "HTTP status \(response.status) \(response.bodyText.prefix(300))",
+                isListening: response.status == 429)
+        }
         guard let outcome = response.header(MCPHeaders.outcome).flatMap(MCPHeaders.Outcome.init) else {
             // A proxy that fails may have passed the call on.
             throw Failure(

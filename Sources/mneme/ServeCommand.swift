@@ -75,6 +75,7 @@ struct ServeCommand: AsyncParsableCommand {
     @Flag(help: "Recall by words alone, whether or not there is a model.")
     var noEmbeddings = false
     @OptionGroup(title: "Stores of v0.6.3 beside this one") var federation: FederationFlags
+    @OptionGroup(title: "Who is let in") var keys: KeyFlags
     @Flag(help: "End when the process that started this one ends.")
     var exitWithParent = false
     @Option(help: "trace, debug, info, notice, warning, error or critical.")
@@ -113,7 +114,9 @@ struct ServeCommand: AsyncParsableCommand {
         try ChosenMutant.choose()
         try ChosenFailpoint.choose()
         #endif
+        let door = try keys.options()
         var configuration = try await identified()
+        configuration.door = door
         configuration.leaseReads = leaseReads
         configuration.collectSeconds = gcInterval
         configuration.archivesOnCollect = !noArchiveOnGc

@@ -86,6 +86,8 @@ final class MemoryCluster: MemoryService {
     }
 
     func featureLevel() -> UInt16 { store.featureLevel() }
+
+    func keyRing() -> KeyRing { store.keyRing() }
     func recentDigests() -> [RecentDigests.Entry] { store.recentDigests() }
 
     /// A cluster reaches the level of its builds some heartbeats after it was founded or upgraded.

@@ -66,6 +66,7 @@ public final class NodeServer: Sendable {
             disk: directory.logDisk, identity: directory.identity,
             logOptions: directory.storage.budget.fit(configuration.logOptions), machine: machine)
         logger.info("recovered: \(started.summary)")
+        try configuration.checkDoor(store, started, logger: logger)
 
         let ending = EndSignal(logger: logger)
         let parts = try RunningParts(

@@ -209,7 +209,7 @@ struct RunningParts {
             service: answering, cluster: membership, embedding: embedding,
             options: OperationOptions(
                 clockNanoseconds: { [clusterClock] in clusterClock.wallNanoseconds() },
-                archivesOnCollect: configuration.archivesOnCollect),
+                archivesOnCollect: configuration.archivesOnCollect, door: configuration.doorOptions),
             peers: federation.map { PeerFacts(quorumWrites: $0.options.quorumWrites, health: $0.health) })
         return MemoryAPI(operations)
     }

@@ -1,4 +1,5 @@
 import Federation
+import Operations
 import Raft
 import RaftTCP
 import StateMachine
@@ -42,6 +43,7 @@ public struct ServeConfiguration: Sendable {
     public var federation: FederationOptions?
     /// What `https` peers are shown, and whom they are trusted by.
     public var peerCertificates = PeerCertificates()
+    public var door = DoorOptions()
 
     public var nodeID: UInt64 { founding.nodeID }
     public var clusterName: String { founding.clusterName }

@@ -1,0 +1,30 @@
+/// What `cluster status` says about keys: which nodes are open, and who would be refused if they were not.
+import Client
+import JSON
+
+extension ClusterStatusView {
+    var keys: String {
+        var table = TextTable([
+            ("WITHOUT A KEY", .left), ("AGENT", .left), ("AT NODE", .right), ("REQUESTS", .right), ("LAST", .left),
+        ])
+        var (warnings, isOptional, isEmpty) = ("", false, true)
+        for report in sights.compactMap(\.report) {
+            guard let keys = report.document["keys"] else { continue }
+            if keys["mode"]?.stringValue == "optional" { isOptional = true }
+            if let warning = keys["warning"]?.stringValue {
+                warnings += "\nWARNING: node \(report.nodeID) is open: \(warning)"
+            }
+            for caller in keys["without_key"]?.arrayValue ?? [] {
+                func text(_ name: String) -> String { caller[name]?.stringValue ?? "-" }
+                table.add([
+                    text("address"), text("agent_id"), "\(report.nodeID)", caller["requests"]?.text ?? "-",
+                    text("last_at"),
+                ])
+                isEmpty = false
+            }
+        }
+        guard isOptional else { return warnings }
+        return "\n\nkeys are optional until 'mneme keys require'\n"
+            + (isEmpty ? "nobody has come without one" : table.text) + warnings
+    }
+}
