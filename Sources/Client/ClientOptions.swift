@@ -1,6 +1,11 @@
 /// A client's timeouts and identity, which are fixed when the client is created.
 
+import Foundation
+
 public struct ClientOptions: Hashable, Sendable {
+    public static let keyVariable = "MNEME_API_KEY"
+    public static var environmentKey: String? { getenv(keyVariable).map { String(cString: $0) } }
+
     /// Sent as `X-Agent-Id`; nil sends none.
     public var agentID: String?
     /// Sent as `X-API-Key`; nil sends none.
@@ -16,12 +21,14 @@ public struct ClientOptions: Hashable, Sendable {
     public var limits: HTTPConnection.Limits
 
     public init(
-        agentID: String? = nil, apiKey: String? = nil, attemptTimeoutMilliseconds: Int64 = 10_000,
+        agentID: String? = nil, apiKey: String? = ClientOptions.environmentKey,
+        attemptTimeoutMilliseconds: Int64 = 10_000,
         callTimeoutMilliseconds: Int64 = 20_000, roundPauseMilliseconds: Int64 = 100,
         givesUpWhenNobodyListens: Bool = true, limits: HTTPConnection.Limits = HTTPConnection.Limits()
     ) {
         self.agentID = agentID
-        self.apiKey = apiKey
+        // A key that was pasted, or read from a file, often has a blank or a line break around it.
+        self.apiKey = apiKey?.trimmingCharacters(in: .whitespacesAndNewlines.union(["\u{FEFF}"]))
         self.attemptTimeoutMilliseconds = attemptTimeoutMilliseconds
         self.callTimeoutMilliseconds = callTimeoutMilliseconds
         self.roundPauseMilliseconds = roundPauseMilliseconds

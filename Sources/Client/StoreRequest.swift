@@ -17,6 +17,8 @@ public struct StoreRequest: Hashable, Sendable {
     public var ttlSeconds: Int?
     public var scope: String?
     public var metadata: JSONObject?
+    /// The name of a registered key and the value, as `docs/security.md` describes them.
+    public var signature: JSONValue?
     /// If this is nil, the client generates a key.
     public var idempotencyKey: String?
 
@@ -54,6 +56,7 @@ public struct StoreRequest: Hashable, Sendable {
         object["ttl_secs"] = ttlSeconds.map { .integer(Int64($0)) }
         object["scope"] = scope.map(JSONValue.string)
         object["metadata"] = metadata.map(JSONValue.object)
+        object["signature"] = signature
         return object
     }
 }

@@ -22,6 +22,8 @@ struct ClientArguments: ParsableArguments {
     var apiKey: String?
 
     mutating func validate() throws {
+        // The tools behind some commands make their own clients, which all take the key from here.
+        if let apiKey { setenv(ClientOptions.keyVariable, apiKey, 1) }
         guard (1...3600).contains(timeout) else {
             throw ValidationError("--timeout must be 1 to 3600 seconds (got \(timeout))")
         }
@@ -49,7 +51,7 @@ struct ClientArguments: ParsableArguments {
     func options(agentID: String?) -> ClientOptions {
         let milliseconds = Int64(timeout) * 1000
         return ClientOptions(
-            agentID: agentID, apiKey: apiKey ?? ProcessInfo.processInfo.environment["MNEME_API_KEY"],
+            agentID: agentID,
             attemptTimeoutMilliseconds: min(10_000, milliseconds), callTimeoutMilliseconds: milliseconds)
     }
 }
@@ -67,7 +69,7 @@ enum ArgumentOrder {
     private static let flags: Set<String> = ["--json"]
     private static let options: Set<String> = ["--endpoints", "--agent-id", "--timeout", "--api-key", "--db"]
     /// Commands that only hold others: their options belong behind the second word.
-    private static let groups: Set<String> = ["cluster", "drill", "log", "help", "personal"]
+    private static let groups: Set<String> = ["cluster", "drill", "log", "help", "personal", "keys", "signers"]
 
     static func globalsBehindCommand(_ arguments: [String]) -> [String] {
         var globals: [String] = []

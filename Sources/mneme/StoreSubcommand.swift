@@ -57,6 +57,9 @@ struct StoreSubcommand: AsyncParsableCommand {
     @Option(name: .long, help: "Key that makes repeating this very store safe; made up unless given.")
     var idempotencyKey: String?
 
+    @Option(name: .long, help: ArgumentHelp("Sign it with this key; see 'mneme signers'.", valueName: "file"))
+    var sign: String?
+
     @OptionGroup var client: ClientArguments
 
     private static let contentBytesMax = 1 << 20
@@ -66,12 +69,13 @@ struct StoreSubcommand: AsyncParsableCommand {
             throw ToolError("invalid tier: \(tier) (use short, mid, long)")
         }
         let tagList = (tags ?? "").split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) }
-        let request = StoreRequest(
+        var request = StoreRequest(
             title: title, content: content == "-" ? try Self.standardInput() : content, tier: tier,
             namespace: namespace ?? CallerIdentity.defaultNamespace(), tags: tagList.filter { !$0.isEmpty },
             priority: priority, confidence: confidence, source: source, expiresAt: expiresAt, ttlSeconds: ttlSecs,
             scope: scope, idempotencyKey: idempotencyKey)
         let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
+        if let sign { request.signature = try await SigningKey.signature(of: request, file: sign, cluster) }
         switch try await cluster.store(request) {
         case .queued(let action):
             if client.json {
