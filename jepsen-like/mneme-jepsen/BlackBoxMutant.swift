@@ -21,7 +21,7 @@ struct BlackBoxMutant {
 
     var needsModel: Bool { workload == "meaning" }
 
-    static let all = elections + reads + disks + logs + snapshots + store + promises + rules
+    static let all = elections + reads + disks + logs + snapshots + store + promises + rules + keys
 
     /// Checkpoints come every second or two, and little is kept below them.
     private static let smallLogs = ["--keep-entries", "50", "--checkpoint-bytes", "65536"]
@@ -89,6 +89,17 @@ struct BlackBoxMutant {
     ]
 
     private static let rules = (80...91).map { BlackBoxMutant(label: "M\($0)", workload: "rules", faults: []) }
+
+    private static let keys = [
+        BlackBoxMutant(label: "M100", workload: "keys", faults: ["slow"]),
+        BlackBoxMutant(label: "M101", workload: "keys", faults: ["slow"]),
+        BlackBoxMutant(label: "M102", workload: "keys", faults: ["kill"]),
+        BlackBoxMutant(label: "M103", workload: "keys", faults: ["slow"]),
+        BlackBoxMutant(label: "M104", workload: "rights", faults: []),
+        BlackBoxMutant(label: "M105", workload: "rights", faults: []),
+        BlackBoxMutant(label: "M106", workload: "signatures", faults: []),
+        BlackBoxMutant(label: "M107", workload: "signatures", faults: []),
+    ]
 
     private static let store = [
         BlackBoxMutant(label: "M28", workload: "bank", faults: ["kill"]),

@@ -53,6 +53,7 @@ final class LocalService: MemoryService {
     }
 
     func featureLevel() -> UInt16 { store.featureLevel() }
+    func keyRing() -> KeyRing { store.keyRing() }
     func recentDigests() -> [RecentDigests.Entry] { store.recentDigests() }
 
     deinit {

@@ -133,6 +133,7 @@ final class NodeBehind: MemoryService {
     }
 
     func featureLevel() -> UInt16 { ahead.featureLevel() }
+    func keyRing() -> KeyRing { (hasCaughtUp.load(ordering: .acquiring) ? ahead : before).keyRing() }
     func recentDigests() -> [RecentDigests.Entry] { ahead.recentDigests() }
     func enqueueTouch(ids: [String]) {}
     func status() async -> NodeStatus { await ahead.status() }

@@ -131,6 +131,7 @@ final class RingingService: MemoryService {
         return try await base.read(body)
     }
     func featureLevel() -> UInt16 { base.featureLevel() }
+    func keyRing() -> KeyRing { base.keyRing() }
     func recentDigests() -> [RecentDigests.Entry] { base.recentDigests() }
     func enqueueTouch(ids: [String]) { base.enqueueTouch(ids: ids) }
     func readBarrier(_ consistency: Consistency, timeoutMilliseconds: Int) async throws(ServiceError) -> ReadStamp {

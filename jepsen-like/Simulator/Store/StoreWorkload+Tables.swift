@@ -12,7 +12,7 @@ extension StoreWorkload {
     private static let relations = ["related_to", "supersedes", "contradicts", "derived_from"]
 
     mutating func tableCommand() -> Command {
-        switch random.next(below: 35) {
+        switch random.next(below: 38) {
         case 0..<5: return .governed(governed())
         case 5..<7:
             return .decide(
@@ -50,6 +50,7 @@ extension StoreWorkload {
             return .mergeRows(MergeRowsCommand(rows: imports(), rule: random.pick(ConflictRule.allCases)))
         case 32: return .migrateRows(MigrateRowsCommand(countMax: 5))
         case 33: return .moveIn(moveIn())
+        case 34..<37: return keyCommand()
         default:
             let results = (0..<3).map { place in
                 SettleCommand.Result(
@@ -145,7 +146,8 @@ extension StoreWorkload {
         let levels = ["any", "registered", "owner", "approve"]
         let approvers: [JSONValue] = ["human", ["agent": "ada"], ["consensus": 2]]
         let policy: JSONValue = [
-            "approver": random.pick(approvers), "delete": .string(random.pick(levels)),
+            "approver": random.pick(approvers), "attested": .bool(random.next(below: 8) == 0),
+            "delete": .string(random.pick(levels)),
             "promote": .string(random.pick(levels)), "write": .string(random.pick(levels)),
         ]
         return StandardCommand(

@@ -42,6 +42,7 @@ public struct StoreWorkload: Sendable {
             timeNanoseconds: Self.baseNanoseconds + Int64(sequence) * 1_000_000_000, command: command())
         if includesTables, random.next(below: 2) == 0 { envelope.vectors = vectors(for: envelope.command) }
         if includesTables, random.next(below: 2) == 0 { addTerms(to: &envelope) }
+        if includesTables { envelope.credential = credential() }
         if random.next(below: 2) == 0 {
             envelope.idempotency = Idempotency(
                 key: "c\(client)-\(sequence)", requestDigest: [UInt8](repeating: UInt8(sequence & 0xFF), count: 32))
@@ -88,12 +89,13 @@ public struct StoreWorkload: Sendable {
 
     mutating func store() -> StoreCommand {
         let tiers: [Tier] = [.short, .mid, .long]
-        return StoreCommand(
+        let command = StoreCommand(
             id: id(), tier: tiers[random.next(below: 3)], namespace: random.next(below: 4) == 0 ? "team" : "global",
             title: title(), content: text(), tags: [Self.words[random.next(below: Self.words.count)]],
             priority: 1 + random.next(below: 10), confidence: Double(random.next(below: 101)) / 100, source: "api",
             at: time(), expiresAt: random.next(below: 5) == 0 ? time(plusSeconds: 3_600) : nil,
             metadata: "{\"n\":\(sequence)}")
+        return signed(command)
     }
 
     mutating func id() -> String { "memory-\(random.next(below: idCount))" }

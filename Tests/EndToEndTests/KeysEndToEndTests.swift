@@ -1,0 +1,96 @@
+/// The commands of docs/security.md against real nodes.
+import Client
+import ClusterTools
+import Foundation
+import TestCertificates
+import Testing
+
+extension Yard {
+    /// Runs lines of a shell in which `mneme` asks node 1, and `fails` wants a command to fail with some words.
+    fileprivate func shell(_ lines: String) async throws {
+        let head = """
+            mneme() { '\(RealCluster.executable)' "$@"; }
+            fails() { words=$1; shift; if "$@" > said 2>&1; then return 1; fi; cat said; grep -q -- "$words" said; }
+            export MNEME_ENDPOINTS=\(http(1)) MNEME_API_KEY=$(cat admin.key 2> /dev/null)
+            set -ex
+
+            """
+        let done = try await Tool.run("sh", ["-c", head + lines], seconds: 120, in: path)
+        try #require(done.status == 0, "\(done.errors.suffix(400))\n\(done.output.suffix(400))")
+    }
+}
+
+@Suite(.serialized) struct KeysEndToEndTests {
+    @Test func `a running cluster is closed, takes a new node, and knows its keys after a restart`() async throws {
+        try await Yard.run { yard in
+            let peers = (1...2).map { "--peer \($0)=\(yard.raft($0))" }.joined(separator: " ")
+            let nodes = try (1...2).map { try yard.serve($0, "--node-id \($0) \(peers)") }
+            try await yard.store(through: 1)
+            try await yard.shell(
+                """
+                mneme keys create --agent ada --may admin --gradually > admin.key
+                mneme store -T open -c c --agent-id late
+                export MNEME_API_KEY=$(cat admin.key)
+                mneme cluster status | grep '127.0.0.1 *late'
+                key=$(mneme keys create --agent ai:planner --may write --in 'ops/**' --expires-in 90d)
+                mneme keys require
+                export MNEME_ENDPOINTS=\(yard.http(2))
+                fails 'invalid API key' mneme list --api-key ''
+                mneme store -n ops -T t -c c --api-key " $key "
+                fails "no right 'write' in 'hr'" mneme store -n hr -T t -c c --api-key $key
+                mneme audit --agent ai:planner | grep '127.0.0.1 *stored'
+                next=$(mneme keys rotate $key --endpoints \(yard.http(1)))
+                fails 'invalid API key' mneme list --api-key $key
+                mneme keys whoami --api-key $next | grep 'write in ops'
+                mneme keys revoke $next
+                if grep -rqaF $key n1 n2 *.log; then exit 1; fi
+                """)
+            nodes[0].child.send(SIGKILL)
+            _ = await nodes[0].ended()
+            let again = try yard.serve(1, "--require-keys")
+            try await yard.until("node 1 is back") { again.text.contains("ready") }
+            try await yard.shell("mneme keys list | grep -c revoked | grep 2")
+            let third = try yard.serve(
+                3, "--require-keys --join \(yard.http(1)) --raft-port \(yard.raftPort(3))",
+                before: "export MNEME_API_KEY=$(cat admin.key); exec")
+            try await yard.until("node 3 has joined") { third.text.contains("ready") }
+            try await yard.shell("mneme list --endpoints \(yard.http(3)) | grep open")
+        }
+    }
+
+    @Test func `bad flags name their file, and signatures agree with openssl without a node`() async throws {
+        try await Yard.run { yard in
+            try await yard.shell(
+                #"""
+                serve="mneme serve --exit-with-parent --segment-bytes 9437184 --port 0"
+                fails 'would be open' $serve --require-keys
+                fails 'cannot read none' $serve --api-key-file none
+                : > empty; fails 'empty is empty' $serve --api-key-file empty
+                printf 'a\nb\n' > two; fails 'two must hold one key' $serve --api-key-file two
+                fails 'neither an IP address' $serve --sync-from 127.0.0.1:9077
+                printf 'single\r\n' > admin.key
+                """#)
+            let node = try yard.serve(1, "--require-keys --api-key-file admin.key")
+            try await yard.until("the node serves") { node.text.contains("ready") }
+            try await yard.shell(
+                #"""
+                export MNEME_API_KEY=$(mneme keys create --agent ai:planner --may write --in ops)
+                mneme signers add own.pem --generate > own.pub
+                openssl genpkey -algorithm ed25519 -out other.pem
+                openssl pkey -in other.pem -pubout -out other.pub
+                fails 'not registered' mneme store -n ops -T t -c c --sign other.pem
+                id=$(mneme store -n ops -T ' Deploy day ' -c Tuesday --sign own.pem | cut -d' ' -f2)
+                mneme verify $id
+                mneme get $id --json > memory.json
+                printf 'mneme memory 1\n10:Deploy day,3:ops,7:Tuesday,' > message
+                value=$(openssl pkeyutl -sign -rawin -inkey own.pem -in message | od -An -v -tx1 | tr -d ' \n')
+                grep "\"attested\":\"ai:planner\".*\"value\":\"$value\"" memory.json
+                export MNEME_ENDPOINTS=\#(yard.http(2))
+                mneme verify $id --file memory.json --public-key own.pub
+                fails NOT mneme verify $id --file memory.json --public-key other.pub
+                sed s/Tuesday/Friday/ memory.json > forged.json
+                fails NOT mneme verify $id --file forged.json --public-key own.pub
+                """#)
+        }
+    }
+}

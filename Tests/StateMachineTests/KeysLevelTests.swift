@@ -1,0 +1,51 @@
+/// The tables of feature level 5 outlast a restart, and stay bounded.
+import Testing
+
+@testable import StateMachine
+
+@Suite struct KeysLevelTests {
+    private let test: TestStore
+    private let key = AccessKey(
+        proof: .secret, hash: SHA256Digest.of([1]), agentID: "ada", grants: [Grant(.admin, in: "**")])
+
+    init() throws { test = try TestStore() }
+
+    private func raise(to level: UInt16) throws {
+        let index = test.store.applied().index + 1
+        _ = try test.store.apply([
+            LogCommand(index: index, term: 1, kind: .configuration(featureLevel: level), command: [1])
+        ])
+    }
+
+    @Test func `keys may be required while rows are still migrated, and the nodes' own work goes on`() throws {
+        try raise(to: FeatureLevel.baseline)
+        try test.apply((0..<1_001).map { envelope(.store(storing("m\($0)"))) })
+        try raise(to: FeatureLevel.keys)
+        try test.apply(.key(.create(key, isGradual: false)))
+        try test.reopen()
+        #expect(try test.read { $0.cutter == nil && $0.hasKeys })
+        for _ in 0..<100 where test.store.isMigrating() {
+            try test.apply(.migrateRows(MigrateRowsCommand(countMax: 500)))
+        }
+        try test.reopen()
+        #expect(try test.read { $0.cutter != nil && $0.hasKeys })
+        #expect(test.store.keyRing().keys == [key])
+        #expect(try test.apply(.store(storing("a"))) == .refused(.notAdmitted, detail: ""))
+    }
+
+    @Test func `who asked is forgotten with the changes`() throws {
+        try raise(to: FeatureLevel.keys)
+        try test.apply(.key(.create(key, isGradual: false)))
+        try test.apply(
+            (0..<70).map { number -> CommandEnvelope in
+                var write = envelope(.store(storing("m\(number)")), at: number < 50 ? 0 : 8 * 86_400)
+                write.credential = Credential(.key(key.id), address: "::1")
+                return write
+            })
+        let page = try test.read { reader throws(StoreError) in try reader.audit(AuditQuery()) }
+        #expect(page.forgottenIndex == 52 && page.rows.count { $0.credential?.kind == .key(key.id) } == 20)
+        #expect(
+            try test.read { reader throws(StoreError) in try reader.database.integer("SELECT count(*) FROM askers") }
+                == 21)
+    }
+}

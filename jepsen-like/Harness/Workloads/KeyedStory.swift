@@ -1,0 +1,79 @@
+/// What the workloads about keys share. Keys stay optional in their runs, because the harness itself asks without one.
+/// A key that is sent is judged just as in a closed cluster.
+import Client
+import JSON
+
+struct IssuedKey {
+    static let path = "/cluster/v1/keys"
+    private static let kind = "administrator"
+
+    var id: String
+    var secret: String
+
+    init?(_ answer: JSONValue?) {
+        guard let id = answer?["id"]?.stringValue, let secret = answer?["secret"]?.stringValue else { return nil }
+        (self.id, self.secret) = (id, secret)
+    }
+
+    static func administrator(of bed: TestBed) -> IssuedKey? { IssuedKey(bed.remembered(kind).first) }
+
+    static func makeFirst(_ bed: TestBed) async throws(HarnessError) {
+        let body: JSONValue = ["agent_id": "harness", "gradually": true, "grants": [grant("admin", "**")]]
+        let answer = await MnemeDatabase.send(.post(path, body), on: NodeConnection(bed.database.endpoint(of: 0)))
+        guard case .ok(let key, _, _) = answer else { throw HarnessError("the first key was not made: \(answer)") }
+        bed.remember(kind, key)
+    }
+
+    static func grant(_ role: String, _ pattern: String) -> JSONValue {
+        ["may": [.string(role)], "in": .string(pattern)]
+    }
+
+    func request(_ method: String, _ target: String, _ body: JSONValue? = nil) -> ClientRequest {
+        ClientRequest(method: method, target: target, headers: [.init("X-API-Key", secret)], body: body?.encoded())
+    }
+
+    func store(_ title: String, in namespace: String, signature: JSONValue = .null) -> ClientRequest {
+        request(
+            "POST", "/api/v1/memories",
+            ["title": .string(title), "content": "lantern", "namespace": .string(namespace), "signature": signature])
+    }
+}
+
+extension Worker {
+    /// Sends a request once, and records its status, and what `shown` finds in the body, beside what was promised.
+    /// - Returns: the body if the promise was kept; nil ends a story, whose next steps would build on this one.
+    @discardableResult
+    mutating func expect(
+        _ status: Int, _ promise: String, _ request: ClientRequest, at place: Int? = nil,
+        finding wanted: JSONValue = .null,
+        shown: (JSONValue) -> JSONValue? = { _ in nil }
+    ) async -> JSONValue? {
+        let expected: JSONValue = ["status": .integer(Int64(status)), "found": wanted]
+        let input: JSONValue = [
+            "promise": .string(promise), "request": .string("\(request.method) \(request.target)"), "expects": expected,
+        ]
+        let place = place ?? Int.random(in: 0..<bed.database.founderCount, using: &dice)
+        var kept: JSONValue?
+        await perform(request.method == "GET" ? "look" : "change", input, at: place) { connection in
+            let response: HTTPResponse
+            do { response = try await connection.send(request, within: .seconds(1)) } catch {
+                return .unknown("\(error)")
+            }
+            guard response.status < 500, response.status != 429 else {
+                return .unknown("\(response.status) \(response.bodyText.prefix(200))")
+            }
+            let body = JSONValue(bytes: response.bodyBytes) ?? .null
+            let found: JSONValue = ["status": .integer(Int64(response.status)), "found": shown(body) ?? .null]
+            if found == expected { kept = body }
+            return .ok(found, version: nil, index: MnemeDatabase.index(response))
+        }
+        return kept
+    }
+
+    mutating func issueKey(for agent: String, _ grants: [JSONValue], by administrator: IssuedKey) async -> IssuedKey? {
+        IssuedKey(
+            await expect(
+                201, "allowed",
+                administrator.request("POST", IssuedKey.path, ["agent_id": .string(agent), "grants": .array(grants)])))
+    }
+}

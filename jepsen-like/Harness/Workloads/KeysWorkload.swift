@@ -1,0 +1,59 @@
+/// A key is made, used and ended, and after each answer every node is asked at once, while some may not have heard yet.
+import Client
+import JSON
+import Judges
+
+public struct KeysWorkload: Workload {
+    public let name = "keys"
+    public let summary = "a key works on every node once it is made, and on none once it is revoked or rotated"
+
+    private static let ended = "ended keys"
+
+    public init() {}
+
+    public func problem(with database: any Database) -> String? { needsMneme(database) }
+    public func prepare(_ bed: TestBed) async throws(HarnessError) { try await IssuedKey.makeFirst(bed) }
+
+    public func step(_ worker: inout Worker) async {
+        // Nodes have restarted or taken a snapshot since some of these ended.
+        if let old = IssuedKey(worker.bed.recent(Self.ended, among: 1_000, &worker.dice)) {
+            await worker.expect(401, "ended", old.store("late", in: "keys"))
+        }
+        let agent = "agent-\(worker.bed.uniqueNumber())"
+        guard let root = IssuedKey.administrator(of: worker.bed),
+            let key = await worker.issueKey(for: agent, [IssuedKey.grant("write", "keys")], by: root)
+        else { return }
+        await Self.use(key, isValid: true, &worker)
+        let (path, rotates) = ("\(IssuedKey.path)/\(key.id)", worker.dice.chance(1, of: 2))
+        let ending = rotates ? root.request("POST", path + "/rotate") : root.request("DELETE", path)
+        guard let answer = await worker.expect(rotates ? 201 : 200, "allowed", ending) else { return }
+        await Self.use(key, isValid: false, &worker)
+        worker.bed.remember(Self.ended, ["id": .string(key.id), "secret": .string(key.secret)])
+        guard let next = IssuedKey(answer) else { return }
+        await Self.use(next, isValid: true, &worker)
+        await worker.expect(200, "allowed", root.request("DELETE", "\(IssuedKey.path)/\(next.id)"))
+    }
+
+    private static func use(_ key: IssuedKey, isValid: Bool, _ worker: inout Worker) async {
+        for place in (0..<worker.bed.database.founderCount).shuffled(using: &worker.dice) {
+            let reads = worker.dice.chance(1, of: 2)
+            let request =
+                reads
+                ? key.request("GET", "/api/v1/memories?limit=1") : key.store(isValid ? "in time" : "late", in: "keys")
+            await worker.expect(!isValid ? 401 : reads ? 200 : 201, isValid ? "valid" : "ended", request, at: place)
+        }
+    }
+
+    public func finish(_ worker: inout Worker) async {
+        await step(&worker)
+        guard let root = IssuedKey.administrator(of: worker.bed) else { return }
+        // A write with an ended key must not have taken effect, even if its answer was lost.
+        await worker.expect(200, "unwritten", root.request("GET", "/api/v1/search?q=late&namespace=keys"), finding: 0) {
+            $0["count"]
+        }
+    }
+
+    public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] {
+        [KeptPromiseJudge.judge(calls, promises: ["valid", "ended", "unwritten"])]
+    }
+}

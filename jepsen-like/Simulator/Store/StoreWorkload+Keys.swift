@@ -1,0 +1,61 @@
+/// Keys, credentials and signatures in the store's workload. Names move on with the sequence, because what was revoked
+/// stays so.
+import JSON
+import StateMachine
+
+extension StoreWorkload {
+    private static let agents = ["ada", "bob", "cyd"]
+    private static let signingKey = [UInt8](repeating: 7, count: Ed25519.keyBytes)
+
+    mutating func keyCommand() -> Command {
+        switch random.next(below: 10) {
+        case 0..<4: return .key(.create(key(), isGradual: true))
+        case 4:
+            let end = random.next(below: 2) == 0 ? nil : nanoseconds() + 30_000_000_000
+            return .key(.rotate(key().id, to: key(), oldEndNanoseconds: end))
+        case 5: return .key(.revoke(key().id))
+        case 6: return .key(.require(random.next(below: 8) == 0))
+        default:
+            let publicKey = Self.computed { try Ed25519.publicKey(of: Self.signingKey) }
+            return .signer(SignerCommand(name: signer, publicKey: random.next(below: 6) == 0 ? nil : publicKey))
+        }
+    }
+
+    /// Most commands come with the shared key, so that a closed cluster does not starve the other tables.
+    mutating func credential() -> Credential? {
+        switch random.next(below: 16) {
+        case 0..<3: return nil
+        case 3: return Credential(random.next(below: 4) == 0 ? .peer : .keyless, address: "::1")
+        case 4..<7: return Credential(.key(key().id), address: "::1")
+        default: return Credential(.shared)
+        }
+    }
+
+    mutating func signed(_ store: StoreCommand) -> StoreCommand {
+        guard includesTables, random.next(below: 8) == 0 else { return store }
+        let tags = random.next(below: 8) == 0 ? [] : store.tags
+        let message = MemorySignature.message(
+            title: store.title, namespace: store.namespace, content: store.content, tags: tags)
+        let signature = MemorySignature(
+            signer: signer, bytes: Self.computed { try Ed25519.sign(message, with: Self.signingKey) })
+        var command = store
+        command.metadata = JSONObject([(MemorySignature.metadataKey, signature.json)]).text
+        return command
+    }
+
+    private var signer: String { "ada~\(sequence / 1_000)" }
+
+    private mutating func key() -> AccessKey {
+        let hash = SHA256Digest.of(Array("\(sequence / 500) \(random.next(below: 3))".utf8))
+        let roles: [Access] = [.read, .write, .write, .approve, .admin]
+        let grants = (0..<2).map { _ in Grant(random.pick(roles), in: random.pick(["**", "team/**", "global"])) }
+        var key = AccessKey(proof: .secret, hash: hash, agentID: random.pick(Self.agents), grants: grants)
+        key.createdNanoseconds = nanoseconds()
+        if random.next(below: 3) == 0 { key.endNanoseconds = nanoseconds() + 200_000_000_000 }
+        return key
+    }
+
+    private static func computed(_ work: () throws -> [UInt8]) -> [UInt8] {
+        do { return try work() } catch { preconditionFailure("the workload cannot sign: \(error)") }
+    }
+}
