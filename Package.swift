@@ -42,6 +42,7 @@ let package = Package(
 
         // Floor 2: consensus, the store, and what both speak.
         .target(name: "JSON"),
+        .target(name: "Descriptor"),
         // Times and texts as people type and save them; for every surface and for files.
         .target(name: "Intake"),
         // What agents sign of a memory; for the store and for clients.
@@ -110,7 +111,7 @@ let package = Package(
             name: "Server",
             dependencies: [
                 "API", "Federation", "HTTP", "Operations", "Webhooks", "Raft", "RaftTCP", "StoreMachine", "Embedding",
-                "TLS", nioCore, nioPosix, logging,
+                "Descriptor", "TLS", nioCore, nioPosix, logging,
             ]),
         // What `mneme measure`, `load`, `drill` and `demo` run. No node uses any of it.
         .target(name: "Measurements", dependencies: ["StateMachine", "RaftCore"]),
@@ -118,7 +119,7 @@ let package = Package(
         .target(
             name: "ClusterTools",
             dependencies: [
-                "Client", "Intake", "JSON",
+                "Client", "Descriptor", "Intake", "JSON",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
             ]),
