@@ -42,7 +42,7 @@ extension Command {
     var waitsForPeers: Bool {
         switch self {
         case .store, .storeBatch, .update, .delete, .governed, .decide, .link, .setStandard, .clearStandard,
-            .registerAgent, .archive, .restore, .consolidate, .subscribe:
+            .registerAgent, .archive, .restore, .consolidate, .subscribe, .signedLink:
             true
         case .touch, .setRegister, .unlink, .invalidate, .registerEntity, .purge, .collect, .forget, .importRows,
             .unsubscribe, .settle, .setVectors, .push, .notePeers, .askTime, .tellTime, .mergeRows,

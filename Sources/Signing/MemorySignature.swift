@@ -1,4 +1,4 @@
-/// What an agent signs of a memory, and how the signature is written. Nodes and clients share this.
+/// What an agent signs of a memory or a link, and how the signature is written. Nodes and clients share this.
 import Intake
 import JSON
 
@@ -24,10 +24,18 @@ public struct MemorySignature: Hashable, Sendable {
 
     public var json: JSONValue { ["key": .string(signer), "value": .string(hexadecimal(bytes))] }
 
-    /// Each text has its length in front, so that no byte can move from one to the next unnoticed.
     public static func message(title: String, namespace: String, content: String, tags: [String]) -> [UInt8] {
-        var bytes = Array("mneme memory 1\n".utf8)
-        for text in [title, namespace, content] + tags { bytes.append(contentsOf: "\(text.utf8.count):\(text),".utf8) }
+        message("memory", [title, namespace, content] + tags)
+    }
+
+    public static func message(source: String, target: String, relation: String) -> [UInt8] {
+        message("link", [source, target, relation])
+    }
+
+    /// Each text has its length in front, so that no byte can move from one to the next unnoticed.
+    private static func message(_ kind: String, _ texts: [String]) -> [UInt8] {
+        var bytes = Array("mneme \(kind) 1\n".utf8)
+        for text in texts { bytes.append(contentsOf: "\(text.utf8.count):\(text),".utf8) }
         return bytes
     }
 

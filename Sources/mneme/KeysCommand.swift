@@ -23,7 +23,7 @@ struct KeysCommand: AsyncParsableCommand {
 
         @Option(help: "The agent in whose name the key acts.")
         var agent: String
-        @Option(help: "Comma list of read, write, approve, admin, notify, sync, monitor.")
+        @Option(help: "Comma list of read, write, approve, admin, notify, sync, monitor, audit.")
         var may: [String]
         @Option(name: .customLong("in"), help: "NAME for one namespace, 'NAME/**' for all below it too; repeatable.")
         var patterns = ["**"]

@@ -6,8 +6,7 @@ import Operations
 
 enum AuditRoutes {
     static let all = [
-        // Being administrator of one namespace is enough, so the operation checks that right.
-        Route("GET", "/api/v2/audit", .read, audit),
+        Route("GET", "/api/v2/audit", .audit, audit, terms: .consistency),
         Route("GET", "/api/v2/signers", .read, signers),
         Route("POST", "/api/v2/signers", .write, register),
         Route("GET", "/api/v2/signers/{name}", .read, signer),

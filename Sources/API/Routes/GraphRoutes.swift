@@ -21,12 +21,15 @@ enum GraphRoutes {
     private static func link(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.body()
         let key = try fields.linkKey(relationDefault: relationDefault)
-        return try await call.operations.link(key, call.caller(fields)).answer(201, ["linked": true])
+        let (signature, body): (MemorySignature?, JSONValue) = (try .sent(fields.value("signature")), ["linked": true])
+        let result = try await call.operations.link(key, signature: signature, call.caller(fields))
+        return result.answer(201, body.adding("attested", signature.map { .string($0.signer) }))
     }
 
     private static func unlink(_ call: RouteCall) async throws -> APIResponse {
         // A client may send the link as it has read it, with its time.
-        let fields = try call.understood(body: ["source_id", "target_id", "relation", "created_at"], needsBody: true)
+        let fields = try call.understood(
+            body: ["source_id", "target_id", "relation", "created_at", "attested", "signature"], needsBody: true)
         let key = try fields.linkKey(relationDefault: relationDefault)
         let result = try await call.operations.unlink(
             key, takesEveryRelation: fields.present("relation") == nil, call.caller(fields))
@@ -139,10 +142,18 @@ extension BodyFields {
 extension JSONWriter {
     mutating func link(_ link: Link) {
         beginObject()
+        if let signature = link.signature {
+            key("attested")
+            string(signature.signer)
+        }
         key("created_at")
         string(link.createdAt)
         key("relation")
         string(link.relation)
+        if let signature = link.signature {
+            key("signature")
+            value(signature.json)
+        }
         key("source_id")
         string(link.sourceID)
         key("target_id")

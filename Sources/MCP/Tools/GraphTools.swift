@@ -15,7 +15,8 @@ enum GraphTools {
         let key = try LinkKey(
             sourceID: call.requiredName("source_id"), targetID: call.requiredName("target_id"),
             relation: call.name("relation") ?? "related_to")
-        do throws(OperationError) { _ = try await call.operations.link(key, call.caller) } catch {
+        let signature = try MemorySignature.sent(call.arguments["signature"])
+        do throws(OperationError) { _ = try await call.operations.link(key, signature: signature, call.caller) } catch {
             guard case .notFound(let text) = error.reason else { throw error }
             throw CallFailure(
                 (text.hasSuffix(": " + Validation.shortened(key.sourceID)) ? "source " : "target ") + text)
@@ -110,7 +111,8 @@ enum GraphTools {
 
     static func json(_ link: Link) -> JSONValue {
         ends(LinkKey(sourceID: link.sourceID, targetID: link.targetID, relation: link.relation))
-            .adding("created_at", .string(link.createdAt))
+            .adding("created_at", .string(link.createdAt)).adding("signature", link.signature?.json)
+            .adding("attested", link.signature.map { .string($0.signer) })
     }
 
     private static func ends(_ key: LinkKey) -> JSONValue {

@@ -34,11 +34,11 @@ extension MemoryOperations {
 
     private func administered(by caller: Caller) async throws(OperationError) -> any ClusterService {
         try caller.require(.admin)
+        // A change of members is no command of the store, so apply does not judge its key.
+        try await confirm(caller)
         guard let cluster else {
             throw OperationError(.cluster(.unavailable("this node has no cluster whose members could be changed")))
         }
-        // A change of members is no command of the store, so apply does not judge its key.
-        try await confirm(caller)
         return cluster
     }
 

@@ -5,10 +5,15 @@ extension MemoryOperations {
     public static let graphLimitDefault = 200
     private static let namesakesMax = 20
 
-    public func link(_ key: LinkKey, _ caller: Caller) async throws(OperationError) -> Stamped<Void> {
+    public func link(
+        _ key: LinkKey, signature: MemorySignature? = nil, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Void> {
         try check(Validation.link(key))
         let now = now()
-        let committed = try await submit(.link(LinkCommand(key: key, at: now.text)), caller, at: now)
+        let link = LinkCommand(key: key, at: now.text)
+        if signature != nil { try await requireSignatures(caller) }
+        let command: Command = signature.map { .signedLink(SignedLinkCommand(link, signature: $0)) } ?? .link(link)
+        let committed = try await submit(command, caller, at: now)
         guard case .linked = committed.outcome else { throw refusal(committed) }
         return committed.with(())
     }

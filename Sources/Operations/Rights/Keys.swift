@@ -88,14 +88,12 @@ extension MemoryOperations {
         key.isRevoked ? "revoked" : key.isLive(at: now().nanoseconds) ? "valid" : "expired"
     }
 
-    /// An administrator of some namespaces gets what happened in those.
     public func audit(_ asked: AuditQuery, _ caller: Caller) async throws(OperationError) -> Stamped<AuditPage> {
-        let namespaces = caller.permit?.namespaces(for: .admin)
-        if namespaces?.isEmpty != false { try caller.require(.admin) }
+        let namespaces = caller.permit?.namespaces(for: .audit)
         try check(asked.namespace.flatMap(Validation.namespace))
         var audit = asked
         audit.limit = min(max(1, asked.limit), PageLimits.rowsMax)
-        let page = try await query("audit", caller, needs: .open) { [audit] (reader, _) throws(StoreError) in
+        let page = try await query("audit", caller, needs: .audit) { [audit] (reader, _) throws(StoreError) in
             try reader.confined(to: namespaces).audit(audit)
         }
         guard isTrusted(caller) else { throw notAdmitted() }

@@ -39,6 +39,7 @@ public enum Command: Hashable, Sendable {
     case moveIn(MoveInCommand)
     case key(KeyCommand)
     case signer(SignerCommand)
+    case signedLink(SignedLinkCommand)
 
     func accept<Visitor: CommandVisitor>(_ visitor: inout Visitor) throws(Visitor.Failure) -> Visitor.Answer {
         switch self {
@@ -77,6 +78,7 @@ public enum Command: Hashable, Sendable {
         case .moveIn(let body): try visitor.visit(body)
         case .key(let body): try visitor.visit(body)
         case .signer(let body): try visitor.visit(body)
+        case .signedLink(let body): try visitor.visit(body)
         }
     }
 
@@ -117,5 +119,6 @@ public enum Command: Hashable, Sendable {
         CommandDecoder(Command.moveIn),
         CommandDecoder(Command.key),
         CommandDecoder(Command.signer),
+        CommandDecoder(Command.signedLink),
     ]
 }

@@ -7,6 +7,8 @@ public struct Link: Hashable, Sendable {
     public var targetID: String
     public var relation: String
     public var createdAt: String
+    /// Apply has checked it.
+    public var signature: MemorySignature?
 }
 
 /// A link with its span of validity and what it leads to.
@@ -73,7 +75,7 @@ extension StoreReader {
         try statement.bind(ends.arguments + ends.arguments, from: 2)
         var found: [Link] = []
         while try statement.step() { found.append(Link(statement)) }
-        return found
+        return try withSignatures(found)
     }
 
     /// Links from a memory by the beginning of their validity; those that ended are among them.

@@ -1,4 +1,4 @@
-/// What a caller may do, or what a route needs. The bits are stored; one that this build does not know allows nothing.
+/// What a caller may do, or what a route needs. The bits are stored, and never get another meaning.
 public struct Access: OptionSet, Hashable, Sendable {
     public let rawValue: UInt8
     public init(rawValue: UInt8) { self.rawValue = rawValue }
@@ -9,7 +9,7 @@ public struct Access: OptionSet, Hashable, Sendable {
     public static let write = Access(rawValue: 2)
     /// Deciding what waits for approval.
     public static let approve = Access(rawValue: 4)
-    /// In a namespace: its standard and its audit. Everywhere: the cluster and its keys too.
+    /// In a namespace: its standard. Everywhere: the cluster and its keys too.
     public static let admin = Access(rawValue: 8)
     /// Exchanging all memories, as a store of v0.6.3 does.
     public static let sync = Access(rawValue: 16)
@@ -17,13 +17,15 @@ public struct Access: OptionSet, Hashable, Sendable {
     public static let notify = Access(rawValue: 32)
     /// Status, members and metrics, which count over all namespaces.
     public static let monitor = Access(rawValue: 64)
-    public static let all: Access = [.read, .write, .approve, .admin, .sync, .notify, .monitor]
+    /// Seeing who changed what.
+    public static let audit = Access(rawValue: 128)
+    public static let all: Access = [.read, .audit, .write, .approve, .admin, .sync, .notify, .monitor]
     /// A route that needs one of these needs it in all namespaces.
     public static let clusterWide: Access = [.admin, .sync, .monitor]
 
     public static let roles: KeyValuePairs<String, Access> = [
         "read": .read, "write": .write, "approve": .approve, "admin": .admin, "sync": .sync, "notify": .notify,
-        "monitor": .monitor,
+        "monitor": .monitor, "audit": .audit,
     ]
 
     public var names: [String] { Self.roles.filter { contains($0.value) }.map(\.key) }

@@ -94,14 +94,18 @@ extension ApplyContext {
         return result
     }
 
-    /// A signature that comes with a store or an update has to hold, and to be the writer's own.
-    func objection(toSignatureOf memory: Memory) throws(StoreError) -> String? {
+    private func objection(toSignatureOf memory: Memory) throws(StoreError) -> String? {
         guard meta.hasKeys, let signature = memory.signature else { return nil }
+        return try objection(to: signature, of: memory.signedMessage)
+    }
+
+    /// A signature that comes with a write has to hold, and to be the writer's own.
+    func objection(to signature: MemorySignature, of message: [UInt8]) throws(StoreError) -> String? {
         let owner = MemorySignature.agent(ofSigner: signature.signer)
         guard admission.permit == nil || owner.hasSameBytes(as: asker) else {
             return "'\(signature.signer)' is no key of '\(asker)'"
         }
-        return try signatureProblem(of: memory)
+        return try problem(with: signature, of: message)
     }
 
     /// What the policy of its namespace says against a text that nobody has signed.
@@ -143,17 +147,20 @@ extension ApplyContext {
 
     private func signatureProblem(of memory: Memory) throws(StoreError) -> String? {
         guard let signature = memory.signature else { return "there is none" }
+        return try problem(with: signature, of: memory.signedMessage)
+    }
+
+    private func problem(with signature: MemorySignature, of message: [UInt8]) throws(StoreError) -> String? {
         guard let signer = try Signer.named(signature.signer, in: database), !signer.isRevoked else {
             return "no key '\(signature.signer)' is registered, or it is revoked"
         }
-        let message = memory.signedMessage
         let question = [signer.publicKey, signature.bytes, message]
         if question == lastValidSignature { return nil }
         let isValid: Bool
         do { isValid = try Ed25519.isValid(signature.bytes, of: message, by: signer.publicKey) } catch {
             throw StoreError(doing: "apply index \(index)", message: "\(error)")
         }
-        guard isValid else { return "it does not cover title, namespace, content and tags as they would be stored" }
+        guard isValid else { return "it does not fit the key and the texts as they would be stored" }
         lastValidSignature = question
         return nil
     }

@@ -60,6 +60,7 @@ extension ApplyContext {
         func everywhere(_ role: Access) -> String? { permit.objection(to: role, in: Grant.everywhere) }
         switch command {
         case .link(let link): return try objection(toChanging: link.key.sourceID)
+        case .signedLink(let signed): return try objection(toChanging: signed.link.key.sourceID)
         case .unlink(let link): return try objection(toChanging: link.sourceID)
         case .invalidate(let end): return try objection(toChanging: end.key.sourceID)
         case .registerEntity(let entity): return objection(toWritingIn: entity.namespace)

@@ -26,6 +26,7 @@ extension ApplyContext {
             let storing = try verdict(.store, in: spelled(merge.namespace), caller: merge.agentID, target: nil)
             return try storing.and(verdict(onRemoving: merge.ids, by: merge.agentID)).refusal
         case .link(let link): return try refusal(ofMissing: [link.key.sourceID, link.key.targetID])
+        case .signedLink(let signed): return try refusal(atDoorOf: .link(signed.link))
         case .unlink(let link): return try refusal(ofMissing: [link.sourceID, link.targetID]).map { _ in .counted(0) }
         case .invalidate(let end):
             return try refusal(ofMissing: [end.key.sourceID, end.key.targetID]).map { _ in .notFound }

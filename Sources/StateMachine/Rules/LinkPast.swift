@@ -75,6 +75,7 @@ extension ApplyContext {
 
     func removeHistory(_ key: [Value]) throws(StoreError) {
         guard meta.hasRules else { return }
+        if meta.hasKeys { try removeIfPresent(.linkSignatures, key: key) }
         let times = try rows(
             "SELECT created_at FROM link_history WHERE source_id = ?1 AND target_id = ?2 AND relation = ?3 ORDER BY 1",
             key

@@ -10,8 +10,10 @@ extension Table {
     static let askers = Table(27, "askers", key: ["entry_index"], ["credential"])
     /// The public keys of agents that sign.
     static let signers = Table(28, "signers", key: ["name"], ["public_key", "revoked"])
+    static let linkSignatures = Table(
+        29, "link_signatures", key: ["source_id", "target_id", "relation"], ["signer", "signature"])
 
-    static let ofKeys = [accessKeys, keyMode, keySubscriptions, askers, signers]
+    static let ofKeys = [accessKeys, keyMode, keySubscriptions, askers, signers, linkSignatures]
 
     static let keyDefinitions = [
         "CREATE TABLE access_keys (id INTEGER PRIMARY KEY, body BLOB NOT NULL)",
@@ -19,6 +21,11 @@ extension Table {
         "CREATE TABLE key_subscriptions (subscription_id TEXT PRIMARY KEY, key_id INTEGER NOT NULL) WITHOUT ROWID",
         "CREATE TABLE askers (entry_index INTEGER PRIMARY KEY, credential BLOB NOT NULL)",
         "CREATE TABLE signers (name TEXT PRIMARY KEY, public_key BLOB NOT NULL, revoked INTEGER NOT NULL) WITHOUT ROWID",
+        """
+        CREATE TABLE link_signatures (
+            source_id TEXT NOT NULL, target_id TEXT NOT NULL, relation TEXT NOT NULL, signer TEXT NOT NULL,
+            signature BLOB NOT NULL, PRIMARY KEY (source_id, target_id, relation)) WITHOUT ROWID
+        """,
     ]
 }
 

@@ -40,6 +40,24 @@ private struct Axes: TextEmbedding {
         try await embedding.stop()
     }
 
+    @Test func `meaning finds nothing beyond the namespaces of a key`() async throws {
+        try await Self.run { api in
+            var node = try KeyedNode()
+            node.api = api
+            await node.expect(201, "POST " + KeyedNode.keys, KeyedNode.body("root", "admin:**"), by: nil)
+            await node.grant("a", "read:ops")
+            await node.store(201, "sea and hill", in: "ops", by: "root")
+            for number in 0..<10 { await node.store(201, "sea \(number)", in: "vault", by: "root") }
+            for ranking in ["default", "vector", "compat"] {
+                expectSame(
+                    await node.expect(200, "GET recall?context=sea&ranking=\(ranking)", by: "a").column(),
+                    ["sea and hill"])
+            }
+            let check = await node.expect(200, "POST check_duplicate", "{'title':'sea','content':'c'}", by: "a")
+            #expect(check["nearest"]?["namespace"] == "ops" && check["candidates_scanned"] == 1)
+        }
+    }
+
     private static func send(
         _ api: MemoryAPI, _ method: String, _ path: String, _ json: String = ""
     ) async -> APIResponse {

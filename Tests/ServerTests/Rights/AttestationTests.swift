@@ -78,6 +78,25 @@ struct AttestationTests {
         expectSame(await early.expect(200, "GET memories/\(id)", by: nil)["attested"], nil)
     }
 
+    @Test func `a link keeps its signature in the archive, and a new one does not inherit it`() async throws {
+        let (source, target) = (await node.store(in: "n", by: "a"), await node.store(in: "m", by: "a"))
+        let message = Array("mneme link 1\n36:\(source),36:\(target),10:related_to,".utf8)
+        let signature = MemorySignature(signer: "a", bytes: try Ed25519.sign(message, with: Self.secret)).json
+        let ends = "'source_id':'\(source)','target_id':'\(target)'"
+        await node.expect(422, "POST links", "{\(ends),'relation':'supersedes','signature':\(signature.text)}", by: "a")
+        await node.grant("c", "write:n")
+        for (agent, status) in ["a": 201, "b": 422, "c": 404] {
+            await node.expect(status, "POST links", "{\(ends),'signature':\(signature.text)}", by: agent)
+        }
+        await node.expect(200, "POST archive", "{'ids':['\(target)']}", by: "b")
+        await node.expect(200, "POST archive/\(target)/restore", by: "b")
+        let link = try #require(await node.expect(200, "GET links/\(source)", by: "b")["links"]?.arrayValue?.first)
+        #expect(link["attested"] == "a" && link["signature"] == signature)
+        await node.expect(200, "DELETE links", link.text, by: "b")
+        await node.expect(201, "POST links", "{\(ends)}", by: "b")
+        expectSame(await node.expect(200, "GET links/\(source)", by: "b").column("attested", of: "links"), [])
+    }
+
     @Test func `a policy can demand it on every way in`() async throws {
         let gone = await node.store(201, "gone", in: "n", by: "a")
         await node.expect(200, "POST archive", "{'ids':['\(gone)']}", by: "a")

@@ -64,7 +64,7 @@ struct DoorTableTests {
         await node.grant("owner", places.map { "\(role):\($0)" }.joined(separator: " "))
         let served = await Self.ask(door, node, by: "owner")
         let lacksPart =
-            ["no cluster", "needs an embedder"].contains { served.text.contains($0) }
+            ["no cluster", "embedder"].contains { served.text.contains($0) }
             || (door.name.hasSuffix("peers") && served.status == 404)
         let hasFailed = ["\"isError\"", "\"error\"", "\"errors\":[\""].contains { served.text.contains($0) }
         #expect(lacksPart || (served.status < 300 && !hasFailed), "\(served.status) \(served.text)")
@@ -172,7 +172,7 @@ struct DoorTableTests {
         if let parameters = methods[door.name] { return await node.rpc(door.name, aimed(parameters), by: agent) }
         if let tool = Tool.named[door.name] {
             let given = tool.properties.filter {
-                $0.isRequired || $0.name == "pattern" || (isAimed && $0.name.hasPrefix("namespace"))
+                $0.isRequired || ["pattern", "summary"].contains($0.name) || (isAimed && $0.name.hasPrefix("namespace"))
             }
             let members = given.map {
                 "'\($0.name)':" + (arguments[$0.name] ?? "'\($0.name == "id" ? id(for: door.name) : "lantern")'")

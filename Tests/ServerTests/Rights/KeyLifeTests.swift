@@ -5,6 +5,7 @@ import Testing
 @testable import API
 @testable import HTTP
 @testable import Operations
+@testable import Server
 
 struct KeyLifeTests {
     private let create = "POST " + KeyedNode.keys
@@ -23,6 +24,21 @@ struct KeyLifeTests {
         await node.expect(201, create, root, by: nil)
         await node.expect(401, create, KeyedNode.body("a", "admin:**"), by: nil)
         await node.expect(409, "DELETE " + KeyedNode.path("root"), by: "root")
+    }
+
+    @Test(arguments: [
+        "127.0.0.1": false, "localhost": false, "[::1]": false, "0.0.0.0": true, "::": true, "127.example": true,
+    ])
+    func `a node beyond loopback says that it is open until it is closed`(host: String, isExposed: Bool) async throws {
+        let configuration = try ServeConfiguration(
+            flags: ServeFlags(dataDirectory: "none", host: host, port: 0), founding: nil)
+        let node = try await KeyedNode.closed(configuration.doorOptions, ",'gradually':true")
+        for warns in [isExposed, false] {
+            expectSame(await node.ask("GET /cluster/v1/status", by: "root").text.contains("mneme keys require"), warns)
+            expectSame(
+                await node.ask("GET /metrics", by: "root").text.contains("\nmneme_keys_open_to_network 1"), warns)
+            await node.expect(200, "PUT /cluster/v1/access", "{'required':true}", by: "root")
+        }
     }
 
     @Test func `a key that is not understood is not made`() async throws {
@@ -74,7 +90,9 @@ struct KeyLifeTests {
             func behind() throws -> KeyedNode { try KeyedNode(ahead: cluster.service, behind: state) }
             try await behind().with("X-Consistency", "stale").expect(200, "GET stats", by: former)
             try await behind().with("Idempotency-Key", "k").store(401, in: "n", by: former)
-            for line in ["GET stats", "GET recall?context=c", "POST gc", "GET " + KeyedNode.keys] {
+            for line in [
+                "GET stats", "GET recall?context=c", "POST gc", "POST /cluster/v1/transfer", "GET " + KeyedNode.keys,
+            ] {
                 try await behind().expect(401, line, by: former)
             }
             try await behind().expect(401, "POST sync/push", "{'sender_agent_id':'p','memories':[]}", by: former)

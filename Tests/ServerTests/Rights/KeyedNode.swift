@@ -12,7 +12,7 @@ struct KeyedNode {
 
     let service: LocalService
     let clock = TestClock()
-    let api: MemoryAPI
+    var api: MemoryAPI
     var source = RequestSource(address: "127.0.0.1")
     var headers: [(String, String)] = []
 

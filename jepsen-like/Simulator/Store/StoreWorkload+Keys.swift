@@ -8,13 +8,17 @@ extension StoreWorkload {
     private static let signingKey = [UInt8](repeating: 7, count: Ed25519.keyBytes)
 
     mutating func keyCommand() -> Command {
-        switch random.next(below: 10) {
+        switch random.next(below: 11) {
         case 0..<4: return .key(.create(key(), isGradual: true))
         case 4:
             let end = random.next(below: 2) == 0 ? nil : nanoseconds() + 30_000_000_000
             return .key(.rotate(key().id, to: key(), oldEndNanoseconds: end))
         case 5: return .key(.revoke(key().id))
         case 6: return .key(.require(random.next(below: 8) == 0))
+        case 7:
+            let key = linkKey()
+            let message = MemorySignature.message(source: key.sourceID, target: key.targetID, relation: key.relation)
+            return .signedLink(SignedLinkCommand(LinkCommand(key: key, at: time()), signature: signature(of: message)))
         default:
             let publicKey = Self.computed { try Ed25519.publicKey(of: Self.signingKey) }
             return .signer(SignerCommand(name: signer, publicKey: random.next(below: 6) == 0 ? nil : publicKey))
@@ -36,11 +40,13 @@ extension StoreWorkload {
         let tags = random.next(below: 8) == 0 ? [] : store.tags
         let message = MemorySignature.message(
             title: store.title, namespace: store.namespace, content: store.content, tags: tags)
-        let signature = MemorySignature(
-            signer: signer, bytes: Self.computed { try Ed25519.sign(message, with: Self.signingKey) })
         var command = store
-        command.metadata = JSONObject([(MemorySignature.metadataKey, signature.json)]).text
+        command.metadata = JSONObject([(MemorySignature.metadataKey, signature(of: message).json)]).text
         return command
+    }
+
+    private func signature(of message: [UInt8]) -> MemorySignature {
+        MemorySignature(signer: signer, bytes: Self.computed { try Ed25519.sign(message, with: Self.signingKey) })
     }
 
     private var signer: String { "ada~\(sequence / 1_000)" }

@@ -1,0 +1,59 @@
+/// Makes a link, or takes the one that is there, and keeps a signature for as long as the link is live or archived.
+public struct SignedLinkCommand: CommandDefinition {
+    static let number: UInt8 = 67
+    static let featureLevel = FeatureLevel.keys
+
+    public var link: LinkCommand
+    public var signature: MemorySignature
+
+    public init(_ link: LinkCommand, signature: MemorySignature) {
+        self.link = link
+        self.signature = signature
+    }
+
+    func write(to writer: inout ByteWriter) {
+        link.write(to: &writer)
+        writer.text(signature.signer)
+        writer.blob(signature.bytes)
+    }
+
+    init(from reader: inout ByteReader) throws(CodecError) {
+        link = try LinkCommand(from: &reader)
+        signature = MemorySignature(
+            signer: try reader.text("signer", max: 512),
+            bytes: try reader.blob("signature", max: Ed25519.signatureBytes))
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
+        let key = link.key
+        let message = MemorySignature.message(source: key.sourceID, target: key.targetID, relation: key.relation)
+        if let problem = try context.objection(to: signature, of: message) {
+            return .refused(.badSignature, detail: problem)
+        }
+        let outcome = try context.link(link)
+        if case .linked = outcome {
+            try context.put(.linkSignatures, key.values + [.text(signature.signer), .blob(signature.bytes)])
+        }
+        return outcome
+    }
+}
+
+extension StoreReader {
+    func withSignatures(_ links: [Link]) throws(StoreError) -> [Link] {
+        guard hasKeys, !links.isEmpty, try database.integer("SELECT EXISTS (SELECT 1 FROM link_signatures)") == 1 else {
+            return links
+        }
+        let statement = try database.statement(
+            "SELECT signer, signature FROM link_signatures WHERE source_id = ?1 AND target_id = ?2 AND relation = ?3")
+        var signed = links
+        for (place, link) in links.enumerated() {
+            defer { statement.reset() }
+            try statement.bind(
+                LinkKey(sourceID: link.sourceID, targetID: link.targetID, relation: link.relation).values)
+            if try statement.step() {
+                signed[place].signature = MemorySignature(signer: statement.text(0), bytes: statement.blob(1))
+            }
+        }
+        return signed
+    }
+}
