@@ -84,7 +84,8 @@ public final class MemoryOperations: Sendable {
         }
         let result: Stamped<Value>
         do throws(ServiceError) {
-            if isBrief, let brief = try service.readIfIdle(stamping) {
+            // From a position, any number of hidden rows may have to be passed over.
+            if isBrief, position == nil, let brief = try service.readIfIdle(stamping) {
                 result = brief
             } else {
                 let wait = Duration.milliseconds(caller.milliseconds(atMost: options.readTimeoutMilliseconds))

@@ -102,14 +102,6 @@ extension MemoryOperations {
         return committed.with((id, isNew, all))
     }
 
-    /// The newest of `entities`.
-    public func entity(
-        alias: String, namespace: String?, _ caller: Caller
-    ) async throws(OperationError) -> Stamped<Entity?> {
-        let found = try await entities(alias: alias, namespace: namespace, caller)
-        return found.with(found.value.first)
-    }
-
     /// All that go by this alias, newest first.
     public func entities(
         alias: String, namespace: String?, _ caller: Caller
@@ -117,7 +109,7 @@ extension MemoryOperations {
         guard let alias = WrittenText.trimmed(alias).nonEmpty else { throw .invalid("alias is required") }
         let namespace = namespace?.nonBlank
         try check(namespace.flatMap(Validation.namespace), of: "namespace")
-        return try await query("entity", caller, isBrief: true) { (reader, _) throws(StoreError) in
+        return try await query("entity", caller, isBrief: caller.readable == nil) { (reader, _) throws(StoreError) in
             try reader.entities(alias: alias, namespace: namespace, limit: Self.namesakesMax)
         }
     }

@@ -92,8 +92,6 @@ public struct UpdateInput: Sendable {
     public var priority: Int?
     public var confidence: Double?
     public var expiresAt: String?
-    /// The memory never expires from now on. This goes before `expiresAt`.
-    public var clearsExpiry = false
     public var metadata: JSONValue?
     /// It covers the memory as it is after the update.
     public var signature: MemorySignature?
@@ -115,8 +113,7 @@ public struct UpdateInput: Sendable {
     func command(id: String, at: String, expectedVersion: UInt64?, _ caller: Caller) -> UpdateCommand {
         var command = UpdateCommand(
             id: id, title: title, content: content, tier: tier, namespace: namespace, tags: tags, priority: priority,
-            confidence: confidence, expiresAt: clearsExpiry ? "" : expiresAt,
-            metadata: metadata.map(caller.vouched)?.objectValue?.text,
+            confidence: confidence, expiresAt: expiresAt, metadata: metadata.map(caller.vouched)?.objectValue?.text,
             at: at, expectedVersion: expectedVersion)
         if let signature { command.add(signature) }
         return command

@@ -26,10 +26,15 @@ struct NarrowKeyTests {
         }
     }
 
-    @Test func `what may only be read is changed by no route`() async {
-        let (theirs, own) = (await node.store(in: "org", by: "root"), await node.store(in: "org/ops", by: "a"))
-        let gone = await node.store(201, "gone", in: "org", by: "root")
+    @Test(arguments: [false, true])
+    func `what may only be read is changed by no route, even for its author and keeper`(isOwner: Bool) async {
+        let wide = KeyedNode.body("wide", "admin:org").replacing("'wide'", with: isOwner ? "'a'" : "'b'")
+        await node.expect(201, "POST " + KeyedNode.keys, wide, by: "root")
+        let (theirs, own) = (await node.store(in: "org", by: "wide"), await node.store(in: "org/ops", by: "a"))
+        let gone = await node.store(201, "gone", in: "org", by: "wide")
         await node.expect(200, "POST archive", "{'ids':['\(gone)']}", by: "root")
+        let policy = "{'namespace':'org','governance':{'write':'owner','promote':'owner','delete':'owner'}}"
+        if isOwner { await node.expect(201, "POST namespaces", policy, by: "wide") }
         let before = await node.ask("GET export", by: "root").text
         let link = "{'source_id':'\(theirs)','target_id':'\(own)','relation':'related_to'}"
         let requests: KeyValuePairs<String, String?> = [

@@ -81,7 +81,7 @@ extension ApplyContext {
         case .store(let store):
             target = nil
             namespace = store.namespace
-            judged = try verdict(onStoring: store.title, in: namespace, by: command.caller, at: store.at)
+            judged = try verdict(on: store, in: namespace, by: command.caller)
             if judged == .allow || judged == .queue, let refusal = try refusal(ofSigning: store, isSent: true) {
                 return refusal
             }
