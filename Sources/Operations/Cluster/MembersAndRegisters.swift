@@ -16,7 +16,12 @@ extension MemoryOperations {
     public func change(
         _ plan: MembershipPlan, waitMilliseconds: Int, _ caller: Caller
     ) async throws(OperationError) -> MembershipOutcome {
-        let (cluster, wait) = (try await administered(by: caller), caller.milliseconds(atMost: waitMilliseconds))
+        // A change of members is no command of the store, so apply does not judge its key.
+        do { try await confirm(caller) } catch {
+            guard case .service(.unavailable(let cause)) = error.reason else { throw error }
+            throw OperationError(.cluster(.unavailable("no majority answered, so nothing can be changed: \(cause)")))
+        }
+        let (cluster, wait) = (try administered(by: caller), caller.milliseconds(atMost: waitMilliseconds))
         do { return try await cluster.change(plan, waitMilliseconds: wait) } catch {
             throw OperationError(.cluster(error))
         }
@@ -26,16 +31,16 @@ extension MemoryOperations {
     public func transferLeadership(
         to target: UInt64?, waitMilliseconds: Int, _ caller: Caller
     ) async throws(OperationError) -> TransferOutcome {
-        let (cluster, wait) = (try await administered(by: caller), caller.milliseconds(atMost: waitMilliseconds))
+        // Only a key can have been revoked, and an open node that cannot apply still has to be able to hand over.
+        if caller.permit != nil { try await confirm(caller) }
+        let (cluster, wait) = (try administered(by: caller), caller.milliseconds(atMost: waitMilliseconds))
         do { return try await cluster.transfer(to: target, waitMilliseconds: wait) } catch {
             throw OperationError(.cluster(error))
         }
     }
 
-    private func administered(by caller: Caller) async throws(OperationError) -> any ClusterService {
+    private func administered(by caller: Caller) throws(OperationError) -> any ClusterService {
         try caller.require(.admin)
-        // A change of members is no command of the store, so apply does not judge its key.
-        try await confirm(caller)
         guard let cluster else {
             throw OperationError(.cluster(.unavailable("this node has no cluster whose members could be changed")))
         }

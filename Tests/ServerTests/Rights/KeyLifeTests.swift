@@ -91,7 +91,7 @@ struct KeyLifeTests {
             try await behind().with("X-Consistency", "stale").expect(200, "GET stats", by: former)
             try await behind().with("Idempotency-Key", "k").store(401, in: "n", by: former)
             for line in [
-                "GET stats", "GET recall?context=c", "POST gc", "POST /cluster/v1/transfer", "GET " + KeyedNode.keys,
+                "GET stats", "GET recall?context=c", "POST gc", "DELETE /cluster/v1/members/2", "GET " + KeyedNode.keys,
             ] {
                 try await behind().expect(401, line, by: former)
             }
