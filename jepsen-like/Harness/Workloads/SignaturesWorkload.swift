@@ -10,6 +10,8 @@ public struct SignaturesWorkload: Workload {
     public let summary = "on every node a memory is attested exactly as long as it says what was signed"
 
     private static let signers = "/api/v2/signers"
+    /// A cluster keeps every signer, and has room for 10 000.
+    private static let storiesMax = 9_000
 
     public init() {}
 
@@ -24,7 +26,9 @@ public struct SignaturesWorkload: Workload {
     }
 
     private static func tell(_ worker: inout Worker) async throws(Ed25519.Unavailable) {
-        let agent = "signer\(worker.bed.uniqueNumber())"
+        let number = worker.bed.uniqueNumber()
+        guard number <= storiesMax else { return await revisit(&worker) }
+        let agent = "signer\(number)"
         let secret: [UInt8] = (0..<Ed25519.keyBytes).map { _ in UInt8.random(in: .min ... .max, using: &worker.dice) }
         let message = MemorySignature.message(title: "signed", namespace: agent, content: "lantern", tags: [])
         let signature = MemorySignature(signer: agent, bytes: try Ed25519.sign(message, with: secret)).json
@@ -45,6 +49,7 @@ public struct SignaturesWorkload: Workload {
         let change = worker.dice.pick(changes)
         guard await worker.expect(200, "allowed", key.request("PUT", path, change)) != nil else { return }
         await worker.expect(200, "changed", key.request("GET", path)) { $0["attested"] }
+        worker.bed.remember("changed", .string(path))
         let policy: JSONValue = ["namespace": .string(agent), "governance": ["write": "any", "attested": true]]
         guard await worker.expect(201, "allowed", key.request("POST", "/api/v1/namespaces", policy)) != nil else {
             return
@@ -52,6 +57,14 @@ public struct SignaturesWorkload: Workload {
         await worker.expect(403, "demanded", key.store("unsigned", in: agent))
         guard await worker.expect(200, "allowed", key.request("DELETE", "\(signers)/\(agent)")) != nil else { return }
         await worker.expect(422, "revoked", key.store("signed", in: agent, signature: signature))
+    }
+
+    private static func revisit(_ worker: inout Worker) async {
+        guard let root = IssuedKey.administrator(of: worker.bed),
+            let path = worker.bed.recent("changed", among: storiesMax, &worker.dice)?.stringValue
+        else { return }
+        await worker.expect(200, "changed", root.request("GET", path)) { $0["attested"] }
+        await worker.expect(201, "allowed", root.store("unsigned", in: "later"))
     }
 
     public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] {
