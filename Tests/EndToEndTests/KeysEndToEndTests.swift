@@ -43,6 +43,9 @@ extension Yard {
                 fails 'invalid API key' mneme list --api-key $key
                 mneme keys whoami --api-key $next | grep 'write in ops'
                 mneme keys revoke $next
+                for op in fill-memory get-memory; do
+                    mneme load --op $op --keys 2 --clients 1 --seconds 0.2 --warmup 0 | grep '"errors":0'
+                done
                 if grep -rqaF $key n1 n2 *.log; then exit 1; fi
                 """)
             nodes[0].child.send(SIGKILL)

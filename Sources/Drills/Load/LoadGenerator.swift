@@ -58,10 +58,11 @@ public enum LoadGenerator {
             let connection = try await HTTPConnection.connect(to: options.endpoints[0], on: eventLoop).get()
             defer { connection.close() }
             while ids.count < options.keys {
-                let request = ClientRequest(
+                var request = ClientRequest(
                     method: "GET",
                     target: "/api/v1/memories?namespace=\(LoadRequests.namespace)&limit=\(pageSize)&offset=\(ids.count)"
                 )
+                if let key = ClientOptions().apiKey { request.headers.append(.init("X-API-Key", key)) }
                 let bytes = try request.encoded(for: connection.endpoint)
                 let answer = try await connection.exchange(bytes, timeout: .seconds(30)).get()
                 guard answer.status == 200 else {
