@@ -27,12 +27,14 @@ public struct OperationOptions: Sendable {
     public var door: DoorOptions
     /// The limits of keys go by this clock, which nobody sets.
     var steadyClock: @Sendable () -> ContinuousClock.Instant = { .now }
+    /// About so much is written by one command of a large removal.
+    public var removalStepBytes: Int
 
     public init(
         clockNanoseconds: @escaping @Sendable () -> Int64 = OperationOptions.wallClockNanoseconds,
         random: @escaping @Sendable () -> UInt64 = OperationOptions.systemRandom,
         timeToLive: TimeToLive = TimeToLive(), archivesOnCollect: Bool = true, writeTimeoutMilliseconds: Int = 10_000,
-        readTimeoutMilliseconds: Int = 5_000, door: DoorOptions = DoorOptions(),
+        readTimeoutMilliseconds: Int = 5_000, door: DoorOptions = DoorOptions(), removalStepBytes: Int = 64 << 20,
         logger: Logger = Logger(label: "mneme.api")
     ) {
         self.clockNanoseconds = clockNanoseconds
@@ -43,6 +45,7 @@ public struct OperationOptions: Sendable {
         self.readTimeoutMilliseconds = readTimeoutMilliseconds
         self.door = door
         self.logger = logger
+        self.removalStepBytes = removalStepBytes
     }
 
     @Sendable public static func wallClockNanoseconds() -> Int64 {
