@@ -45,6 +45,9 @@ enum StoreFaults {
         if !writer.context.meta.hasRules {
             for definition in Table.ruleDefinitions { try writer.database.execute(definition) }
         }
+        if !writer.context.meta.hasKeys {
+            for definition in Table.keyDefinitions { try writer.database.execute(definition) }
+        }
         try writer.context.meta.write(writer.context.statements.updateMeta)
         try writer.database.statement("COMMIT").run()
         try writer.checkpoint()

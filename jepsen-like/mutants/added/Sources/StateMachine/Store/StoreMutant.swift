@@ -120,6 +120,14 @@ public struct StoreMutant: Sendable, CustomStringConvertible {
         StoreMutant(
             number: 91, name: "messagesOverwrite",
             fault: "a message replaces an earlier one of its title"),
+        StoreMutant(number: 100, name: "appliesEndedKeys", fault: "apply trusts the node that took a write"),
+        StoreMutant(number: 101, name: "readsWithEndedKeys", fault: "a read is judged only before its barrier"),
+        StoreMutant(number: 102, name: "forgetsRevocations", fault: "a revocation is kept in memory alone"),
+        StoreMutant(number: 103, name: "refusesNewKeys", fault: "a node refuses an unknown key without catching up"),
+        StoreMutant(number: 104, name: "grantsByPrefix", fault: "a subtree takes every name that begins like it"),
+        StoreMutant(number: 105, name: "linksIgnoreKeys", fault: "links lead to memories that a key may not read"),
+        StoreMutant(number: 106, name: "staysAttested", fault: "a memory stays attested when its text changes"),
+        StoreMutant(number: 107, name: "believesSignatures", fault: "any signature of a registered name holds"),
     ]
 }
 
@@ -160,4 +168,12 @@ extension StoreMutant {
     static var archiveLosesLinks: Bool { chosen == 89 }
     static var unlinksEveryRelation: Bool { chosen == 90 }
     static var messagesOverwrite: Bool { chosen == 91 }
+    static var appliesEndedKeys: Bool { chosen == 100 }
+    public static var readsWithEndedKeys: Bool { chosen == 101 }
+    static var forgetsRevocations: Bool { chosen == 102 }
+    public static var refusesNewKeys: Bool { chosen == 103 }
+    static var grantsByPrefix: Bool { chosen == 104 }
+    static var linksIgnoreKeys: Bool { chosen == 105 }
+    static var staysAttested: Bool { chosen == 106 }
+    static var believesSignatures: Bool { chosen == 107 }
 }
