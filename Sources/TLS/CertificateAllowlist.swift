@@ -15,7 +15,9 @@ public struct CertificateAllowlist: Sendable {
         do throws(TextFile.Problem) { bytes = try TextFile.read(file) } catch {
             throw .unusable("failed to read mTLS allowlist from \(file): \(error.reason)")
         }
-        try self.init(parsing: String(decoding: bytes, as: UTF8.self))
+        do throws(TLSError) { self = try Self(parsing: String(decoding: bytes, as: UTF8.self)) } catch {
+            throw .unusable("\(error) (in \(file))")
+        }
         guard count > 0 else {
             throw .unusable(
                 "mTLS allowlist \(file) is empty — refuse to start rather than silently accept all peers")

@@ -29,6 +29,12 @@ enum OpenSSLErrors {
         return session.hasHeardTLS ? .failed(words(code)) : .notTLS
     }
 
+    /// What `TLSError.refused` says when the peer did not let this side in.
+    static let certificateAlerts: [String] = [
+        SSL_AD_BAD_CERTIFICATE, SSL_AD_UNSUPPORTED_CERTIFICATE, SSL_AD_CERTIFICATE_EXPIRED, SSL_AD_UNKNOWN_CA,
+        SSL_AD_CERTIFICATE_REQUIRED,
+    ].compactMap { alert($0 + SSL_AD_REASON_OFFSET) }
+
     /// OpenSSL numbers an alert that came from the peer as a reason of its own.
     private static func alert(_ reason: Int32) -> String? {
         let number = reason - SSL_AD_REASON_OFFSET

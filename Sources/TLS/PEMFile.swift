@@ -7,7 +7,7 @@ enum PEMFile {
     /// A certificate that is freed with its last reference.
     final class Certificate {
         let pointer: OpaquePointer
-        fileprivate init(_ pointer: OpaquePointer) { self.pointer = pointer }
+        init(_ pointer: OpaquePointer) { self.pointer = pointer }
         deinit { X509_free(pointer) }
 
         /// Adds a reference, for passing the certificate to a function that takes ownership of it.

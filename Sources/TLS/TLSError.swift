@@ -16,7 +16,11 @@ public enum TLSError: Error, Equatable, Sendable, CustomStringConvertible {
     case refused(String)
     /// A client showed a certificate that is not on this server's allowlist; the fingerprint's first twelve digits.
     case notListed(fingerprint: String)
-    /// This server has an allowlist, and a client showed no certificate.
+    /// The authority does not vouch for the certificate of a client or of another node.
+    case notVouched(name: String, reason: String)
+    /// The allowlist or the authorities have changed, and no longer stand for the peer of an open connection.
+    case withdrawn(name: String)
+    /// This server demands one, and a client showed no certificate.
     case noClientCertificate
     /// The connection ended without the peer's word that this was all: what it said last may be incomplete.
     case truncated
@@ -29,6 +33,12 @@ public enum TLSError: Error, Equatable, Sendable, CustomStringConvertible {
     case notTLS
     /// Anything else, in OpenSSL's words.
     case failed(String)
+
+    /// Whether the peer turned this side's certificate down, and so has read nothing of what followed it.
+    public var refusesCertificate: Bool {
+        guard case .refused(let reason) = self else { return false }
+        return OpenSSLErrors.certificateAlerts.contains(reason)
+    }
 
     public var description: String {
         switch self {
@@ -45,7 +55,9 @@ public enum TLSError: Error, Equatable, Sendable, CustomStringConvertible {
         case .untrusted(let reason): "the server's certificate is not good: \(reason)"
         case .refused(let reason): "the other side refused: \(reason)"
         case .notListed(let fingerprint): "client cert fingerprint \(fingerprint)… not in mTLS allowlist"
-        case .noClientCertificate: "the client showed no certificate, and only those on the mTLS allowlist may enter"
+        case .notVouched(let name, let reason): "the certificate of '\(name)' is not accepted: \(reason)"
+        case .withdrawn(let name): "the certificate of '\(name)' is no longer accepted"
+        case .noClientCertificate: "the client showed no certificate, and nobody may enter without one"
         case .truncated: "the connection was cut: what came last may be incomplete"
         case .closedInHandshake: "the connection was closed before TLS was agreed on"
         case .handshakeTimeout(let milliseconds): "TLS was not agreed on within \(milliseconds) ms"

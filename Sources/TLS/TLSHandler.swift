@@ -7,15 +7,6 @@
 /// for a clean end of TLS, because the data may have been truncated.
 import NIOCore
 
-/// Sent up the pipeline when the connection is private. A client of TLS 1.3 gets it before the server has judged the
-/// client's certificate: a refusal then arrives as an error with the first read.
-public struct TLSEstablished: Sendable {
-    /// "TLSv1.2" or "TLSv1.3".
-    public var version: String
-    /// SHA-256 of the client's certificate, on a server with an allowlist.
-    public var clientFingerprint: [UInt8]?
-}
-
 public final class TLSHandler: ChannelDuplexHandler {
     public typealias InboundIn = ByteBuffer
     public typealias InboundOut = ByteBuffer
@@ -41,11 +32,12 @@ public final class TLSHandler: ChannelDuplexHandler {
     private let tls: TLSContext
     private let host: String?
     private let handshakeTimeout: TimeAmount
+    private var dialsNode = false
     private var phase = Phase.waiting
     private var session: TLSSession?
     private var writes = WaitingWrites()
     private var isEncrypting = false
-    /// The deadline of the handshake, later that of leaving.
+    /// The deadline of the handshake, then of the next look at the peer, at last of leaving.
     private var deadline: Scheduled<Void>?
     /// The peer said that it was done, or nobody wants to hear it any more.
     private var inputEnded = false
@@ -71,6 +63,13 @@ public final class TLSHandler: ChannelDuplexHandler {
         self.host = host
     }
 
+    /// Dials another node. Which node has answered is for the caller to check, before it writes.
+    public convenience init(diallingNode tls: TLSContext) {
+        precondition(tls.isBetweenNodes, "any other context would accept a certificate for any name")
+        self.init(server: tls)
+        dialsNode = true
+    }
+
     // MARK: Beginning
 
     public func handlerAdded(context: ChannelHandlerContext) {
@@ -85,7 +84,9 @@ public final class TLSHandler: ChannelDuplexHandler {
     private func begin(_ context: ChannelHandlerContext) {
         guard phase == .waiting else { return }
         phase = .handshaking
-        do throws(TLSError) { session = try TLSSession(tls, host: host) } catch { return drop(context, error) }
+        do throws(TLSError) { session = try TLSSession(tls.current, host: host, dialsNode: dialsNode) } catch {
+            return drop(context, error)
+        }
         let limit = handshakeTimeout
         deadline = context.eventLoop.assumeIsolated().scheduleTask(in: limit) {
             guard self.phase == .handshaking else { return }
@@ -105,14 +106,23 @@ public final class TLSHandler: ChannelDuplexHandler {
             case .done:
                 phase = .open
                 deadline?.cancel()
+                if session.shown != nil { watchPeer(context) }
                 encrypt(context)
                 sendOutput(of: session, context)
-                context.fireUserInboundEventTriggered(
-                    TLSEstablished(version: session.version, clientFingerprint: session.shownFingerprint))
+                context.fireUserInboundEventTriggered(session.established)
                 if phase == .open, wantsEndOfOutput { endOutput(context) }
             case .ended: drop(context, .closedInHandshake)
             case .failed(let error): fail(context, error)
             }
+        }
+    }
+
+    /// Whoever is taken off the allowlist, or whose authority is dropped, must not stay in by keeping a connection.
+    private func watchPeer(_ context: ChannelHandlerContext) {
+        deadline = context.eventLoop.assumeIsolated().scheduleTask(in: .seconds(1)) {
+            guard self.phase == .open, let session = self.session else { return }
+            if session.isStillAdmitted(by: self.tls.current) { return self.watchPeer(context) }
+            self.drop(context, .withdrawn(name: session.shown?.commonName ?? "?"))
         }
     }
 
@@ -233,13 +243,14 @@ public final class TLSHandler: ChannelDuplexHandler {
         case (.input, .open):
             inputEnded = true
             context.close(mode: .input, promise: promise)
-        case (.all, .open):
+        case (.all, .open) where !tls.isBetweenNodes:
             if let promise { closing.append(promise) }
             encrypt(context)
             leave(context, ChannelError.ioOnClosedChannel)
         case (_, .leaving): if let promise { closing.append(promise) }
-        // Without input there is no handshake, so this is the end of all.
-        case (_, .waiting), (_, .handshaking):
+        // Without input there is no handshake, so this is the end of all. Between nodes every frame has its length,
+        // and waiting for a silent peer to hear the last word would delay the next dial.
+        case (_, .waiting), (_, .handshaking), (.all, .open):
             phase = .over
             abandon(ChannelError.ioOnClosedChannel)
             context.close(promise: promise)

@@ -20,20 +20,22 @@ final class TLSSession {
     /// What fits into one record.
     private static let recordBytes = 16 << 10
 
-    private let context: TLSContext
+    /// The newest context by which the peer was judged.
+    private var context: TLSContext
     private let pointer: OpaquePointer
     private let input: OpaquePointer
     private let output: OpaquePointer
-    /// Whom this client wants to speak to; nil on a server.
+    /// Whom this client wants to speak to; nil on a server and between nodes.
     private let host: String?
-    /// SHA-256 of the certificate that a client showed to a server with an allowlist.
-    private(set) var shownFingerprint: [UInt8]?
+    /// The certificate that a client or another node showed.
+    private(set) var shown: CertificateFacts?
+    private var isVouched = false
     /// Whether the first byte was one with which TLS can begin.
     private(set) var hasHeardTLS = false
     private var hasHeard = false
 
-    /// - Parameter host: nil for a server.
-    init(_ context: TLSContext, host: String?) throws(TLSError) {
+    /// - Parameter host: nil for a server, and for a node that `dialsNode`.
+    init(_ context: TLSContext, host: String?, dialsNode: Bool = false) throws(TLSError) {
         ERR_clear_error()
         guard let pointer = SSL_new(context.pointer) else { throw .failed(OpenSSLErrors.take()) }
         guard let input = BIO_new(BIO_s_mem()), let output = BIO_new(BIO_s_mem()) else {
@@ -52,6 +54,8 @@ final class TLSSession {
         if let host {
             SSL_set_connect_state(pointer)
             try PeerName(host).expect(on: pointer)
+        } else if dialsNode {
+            SSL_set_connect_state(pointer)
         } else {
             SSL_set_accept_state(pointer)
         }
@@ -134,33 +138,55 @@ final class TLSSession {
 
     // MARK: Who the peer is
 
-    /// Asked by OpenSSL, in the middle of a handshake, about the certificate of a client.
+    /// Asked by OpenSSL, in the middle of a handshake, about the certificate of a client or another node.
     static func admits(_ store: OpaquePointer?) -> Bool {
         guard let connection = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()),
             let owner = SSL_get_ex_data(OpaquePointer(connection), 0),
             let certificate = X509_STORE_CTX_get0_cert(store)
         else { return false }
         let session = Unmanaged<TLSSession>.fromOpaque(owner).takeUnretainedValue()
-        var digest = [UInt8](repeating: 0, count: Int(SHA256_DIGEST_LENGTH))
-        guard X509_digest(certificate, EVP_sha256(), &digest, nil) == 1 else { return false }
-        session.shownFingerprint = digest
-        guard session.context.allowlist?.contains(digest) == true else {
-            X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED)
-            return false
-        }
-        return true
+        let shown = CertificateFacts(certificate)
+        session.shown = shown
+        session.isVouched = session.context.namesAuthority && X509_verify_cert(store) == 1
+        // What the check left in the queue would be taken for a failure of the handshake.
+        ERR_clear_error()
+        guard let isListed = session.context.allowlist?.contains(shown.fingerprint) else { return session.isVouched }
+        X509_STORE_CTX_set_error(store, isListed ? X509_V_OK : X509_V_ERR_CERT_REJECTED)
+        return isListed
+    }
+
+    /// What the handshake has proved, once it is done.
+    var established: TLSEstablished {
+        TLSEstablished(
+            version: version, clientFingerprint: shown?.fingerprint, isListed: context.allowlist != nil,
+            vouched: isVouched ? shown : nil)
+    }
+
+    /// Whether newer files still stand for the peer. Dates do not count: a peer that has renewed its certificate in time
+    /// keeps the connection that it made with the old one.
+    func isStillAdmitted(by newer: TLSContext) -> Bool {
+        guard newer !== context, let shown else { return true }
+        context = newer
+        guard newer.allowlist?.contains(shown.fingerprint) ?? true else { return false }
+        return !isVouched
+            || newer.verify(SSL_get0_peer_certificate(pointer), SSL_get_peer_cert_chain(pointer), for: nil).code
+                == X509_V_OK
     }
 
     /// Why the peer's certificate was not accepted.
     var verificationError: TLSError {
+        let result = SSL_get_verify_result(pointer)
         guard let host else {
-            let digits = (shownFingerprint ?? []).prefix(6).map { byte in
+            guard context.allowlist != nil else {
+                let reason = shown?.lapse.map { "it \($0)" } ?? TLSContext.words(Int32(truncatingIfNeeded: result))
+                return .notVouched(name: shown?.commonName ?? "?", reason: reason)
+            }
+            let digits = (shown?.fingerprint ?? []).prefix(6).map { byte in
                 let text = String(byte, radix: 16)
                 return text.count == 1 ? "0" + text : text
             }
             return .notListed(fingerprint: digits.joined())
         }
-        let result = SSL_get_verify_result(pointer)
         switch Int32(truncatingIfNeeded: result) {
         case X509_V_ERR_HOSTNAME_MISMATCH, X509_V_ERR_IP_ADDRESS_MISMATCH: return .wrongHost(host)
         case X509_V_ERR_CERT_HAS_EXPIRED: return .expired

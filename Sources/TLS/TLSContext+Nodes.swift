@@ -1,0 +1,85 @@
+/// The context between nodes, and the check of a chain outside a handshake.
+import COpenSSL
+
+extension TLSContext {
+    /// For both ends of a connection between nodes. Only the authorities of `files` count, not those of the system.
+    ///
+    /// The node's own certificate is judged here as its peers will judge it, so that a mistake is reported on the machine
+    /// that has the file.
+    public static func node(_ files: CertificateFiles, number: UInt64, cluster: String) throws(TLSError) -> TLSContext {
+        let context = try TLSContext(TLS_method(), namesAuthority: true, isBetweenNodes: true)
+        guard mneme_tls_forbid_resumption(context.pointer) == 1,
+            SSL_CTX_ctrl(context.pointer, SSL_CTRL_SET_MIN_PROTO_VERSION, Int(TLS1_3_VERSION), nil) == 1
+        else { throw .failed(OpenSSLErrors.take()) }
+        try context.use(certificateFile: files.certificate, keyFile: files.key)
+        try context.trust(files.authority)
+        context.askForCertificate(isRequired: true)
+        let (name, own) = ("TLS cert \(files.certificate)", context.certificate)
+        if let lapse = own?.lapse { throw .unusable("\(name) \(lapse)") }
+        if let mismatch = own?.mismatch(node: number, cluster: cluster) {
+            throw .unusable(
+                "\(name) \(mismatch). It needs the alternative name URI:\(CertificateFacts.nodePrefix)\(number); "
+                    + "`mneme certs create --nodes \(number)=HOST` makes one")
+        }
+        for purpose in [X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT] {
+            let code = context.verify(SSL_CTX_get0_certificate(context.pointer), context.ownChain, for: purpose).code
+            guard code != X509_V_OK else { continue }
+            let hint = code == X509_V_ERR_INVALID_PURPOSE ? "; a node needs both serverAuth and clientAuth" : ""
+            throw .unusable("\(name) is not accepted by the authority \(files.authority): \(words(code))\(hint)")
+        }
+        return context
+    }
+
+    /// What this side shows; nil for a client without a certificate.
+    public var certificate: CertificateFacts? { SSL_CTX_get0_certificate(pointer).map { CertificateFacts($0) } }
+
+    /// The certificate that expires first, of this side's own and those that lead to its authority.
+    public var firstToExpire: CertificateFacts? {
+        guard let own = SSL_CTX_get0_certificate(pointer) else { return nil }
+        return verify(own, ownChain, for: nil).chain.min { $0.notAfter < $1.notAfter } ?? certificate
+    }
+
+    private var ownChain: OpaquePointer? {
+        var chain: OpaquePointer?
+        SSL_CTX_ctrl(pointer, SSL_CTRL_GET_CHAIN_CERTS, 0, &chain)
+        return chain
+    }
+
+    /// - Parameter purpose: nil asks only who signed, whatever the dates and the purpose.
+    /// - Returns: OpenSSL's verdict, and the chain as far as it could be followed.
+    func verify(
+        _ certificate: OpaquePointer?, _ intermediates: OpaquePointer?, for purpose: Int32?
+    ) -> (code: Int32, chain: [CertificateFacts]) {
+        let check = X509_STORE_CTX_new()
+        defer {
+            X509_STORE_CTX_free(check)
+            ERR_clear_error()
+        }
+        guard check != nil, X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(pointer), certificate, intermediates) == 1
+        else { return (X509_V_ERR_OUT_OF_MEM, []) }
+        X509_STORE_CTX_set_flags(check, UInt(X509_V_FLAG_PARTIAL_CHAIN))
+        if let purpose {
+            X509_STORE_CTX_set_purpose(check, purpose)
+        } else {
+            X509_STORE_CTX_set_flags(check, UInt(X509_V_FLAG_NO_CHECK_TIME))
+        }
+        let isGood = X509_verify_cert(check) == 1
+        let stack = X509_STORE_CTX_get0_chain(check)
+        let chain = (0..<max(0, OPENSSL_sk_num(stack))).compactMap { OpaquePointer(OPENSSL_sk_value(stack, $0)) }
+        let code = isGood ? X509_V_OK : max(X509_V_ERR_UNSPECIFIED, X509_STORE_CTX_get_error(check))
+        return (code, chain.map { CertificateFacts($0) })
+    }
+
+    /// Why a certificate did not pass, in words.
+    static func words(_ code: Int32) -> String {
+        switch code {
+        case X509_V_ERR_CERT_HAS_EXPIRED: "it or its authority has expired"
+        case X509_V_ERR_CERT_NOT_YET_VALID: "it or its authority is not valid yet"
+        case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT: "it is signed by itself"
+        case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT,
+            X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY, X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
+            "it is signed by another authority, or lacks an intermediate certificate"
+        default: String(cString: X509_verify_cert_error_string(Int(code)))
+        }
+    }
+}

@@ -1,0 +1,158 @@
+/// Certificates of a cluster's own authority: which files a node takes, at its start and later, and whom they let in.
+import Foundation
+import NIOCore
+import TestCertificates
+import Testing
+
+@testable import TLS
+
+@Suite struct RenewalTests {
+    private static let now = Int64(Date().timeIntervalSince1970)
+    private static let valid = (now - 1_000)...(now + 100_000)
+    private static let past = (now - 1_000)...(now - 500)
+    private static let future = (now + 5_000)...(now + 6_000)
+    private static let node = CertificateAuthority.Holder.node(numbers: [1], hosts: ["localhost"])
+
+    private let made: TestCertificates
+    private let authority: CertificateAuthority
+    private let foreign: CertificateAuthority
+
+    init() async throws {
+        made = try await TestCertificates.made()
+        authority = try CertificateAuthority(valid: 0...Self.now + 50_000)
+        foreign = try CertificateAuthority(valid: Self.valid)
+    }
+
+    private func write(_ bytes: some Sequence<UInt8>, to path: String) throws {
+        try Data(bytes).write(to: URL(fileURLWithPath: path), options: .atomic)
+    }
+
+    @discardableResult
+    private func save(
+        _ issued: CertificateAuthority.Issued, over old: CertificateFiles? = nil
+    ) throws -> CertificateFiles {
+        let files = old ?? CertificateFiles(directory: made.path(UUID().uuidString))
+        try FileManager.default.createDirectory(atPath: files.directory, withIntermediateDirectories: true)
+        try write(authority.own().certificate, to: files.authority)
+        try write(issued.certificate, to: files.certificate)
+        try write(issued.key, to: files.key)
+        return files
+    }
+
+    private func serve(_ files: CertificateFiles, list: String? = nil) throws -> WatchedContext {
+        try WatchedContext(files: files.all + [list].compactMap { $0 }) { () throws(TLSError) in
+            try .server(
+                certificateFile: files.certificate, keyFile: files.key,
+                allowlist: list.map { file throws(TLSError) in try CertificateAllowlist(file: file) },
+                authorityFile: files.authority)
+        }
+    }
+
+    private func connect(
+        _ files: CertificateFiles, to server: WatchedContext, _ version: Pair.Version = .tls13
+    ) throws -> Pair {
+        let client = try TLSContext.client(
+            authorityFile: files.authority, certificateFile: files.certificate, keyFile: files.key, trustsSystem: false)
+        let pair = try Pair(server: server.context, client: client, version: version)
+        try pair.carry()
+        return pair
+    }
+
+    @Test func `bad files are named with their fault, and the node keeps what it had until good ones come`() throws {
+        let good = try authority.issue("n", to: Self.node, valid: Self.valid)
+        let files = try save(good)
+        let watched = try WatchedContext(files: files.all) { () throws(TLSError) in
+            try .node(files, number: 1, cluster: "c")
+        }
+        let cases: [String: CertificateAuthority.Issued] = try [
+            "expired at": authority.issue("n", to: Self.node, valid: Self.past),
+            "is not valid before": authority.issue("n", to: Self.node, valid: Self.future),
+            "signed by another authority": foreign.issue("n", to: Self.node, valid: Self.valid),
+            "it names urn:mneme:node:2": authority.issue("n", to: .node(numbers: [2], hosts: []), valid: Self.valid),
+            "it names no node": authority.issue("n", to: .client, valid: Self.valid),
+            "does not go with": .init(certificate: good.certificate, key: foreign.own().key),
+            "is damaged": .init(certificate: Array(good.certificate.prefix(300)), key: good.key),
+            "holds no certificate": .init(certificate: [], key: good.key),
+        ]
+        for (words, issued) in cases {
+            try save(issued, over: files)
+            #expect([watched.look(), watched.look()] == [false, false])
+            let problem = watched.problem ?? ""
+            #expect(problem.contains(words) && problem.contains(files.certificate))
+            #expect(watched.context.current === watched.context)
+        }
+        try save(authority.issue("again", to: Self.node, valid: Self.valid), over: files)
+        #expect([watched.look(), watched.look(), watched.look()] == [false, true, false])
+        #expect(watched.problem == nil && watched.context.current.certificate?.commonName == "again")
+        #expect(watched.context.current.firstToExpire == authority.facts)
+    }
+
+    @Test(
+        arguments: [
+            ("1:my%20prod", "serverAuth,clientAuth", true, ""),
+            ("1:test", "serverAuth,clientAuth", true, "not for node 1"),
+            ("1", "serverAuth", true, "needs both"), ("1", "serverAuth,clientAuth", false, "signed by itself"),
+        ] as [(String, String, Bool, String)])
+    func `a certificate that openssl made needs the cluster, both purposes and the authority`(
+        node: String, purposes: String, isSigned: Bool, problem: String
+    ) async throws {
+        let (files, signer) = (try save(authority.own()), try save(authority.own()))
+        var words = "req -x509 -config request.cnf -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=n"
+            .components(separatedBy: " ")
+        words += ["-addext", "subjectAltName=URI:urn:mneme:node:\(node)", "-addext", "extendedKeyUsage=\(purposes)"]
+        if isSigned { words += ["-CA", signer.certificate, "-CAkey", signer.key] }
+        try await made.openssl(words + ["-keyout", files.key, "-out", files.certificate])
+        do throws(TLSError) {
+            _ = try TLSContext.node(files, number: 1, cluster: "my prod")
+            #expect(problem.isEmpty)
+        } catch {
+            #expect(!problem.isEmpty && error.description.contains(problem))
+        }
+    }
+
+    @Test(arguments: Pair.Version.allCases)
+    func `a client is let in under its name only if the authority vouches for it now`(version: Pair.Version) throws {
+        let server = try serve(save(authority.issue("n", to: Self.node, valid: Self.valid)))
+        let known = try connect(save(authority.issue("ai:x", to: .client, valid: Self.valid)), to: server, version)
+        #expect(known.atServer.established?.vouched?.commonName == "ai:x")
+        known.end()
+        let cases: [String: CertificateAuthority.Issued] = try [
+            "expired at": authority.issue("ai:x", to: .client, valid: Self.past),
+            "not valid before": authority.issue("ai:x", to: .client, valid: Self.future),
+            "another authority": foreign.issue("ai:x", to: .client, valid: Self.valid), "by itself": foreign.own(),
+        ]
+        for (words, issued) in cases {
+            let pair = try connect(save(issued), to: server, version)
+            #expect(pair.atServer.established == nil && "\(pair.atServer.tlsErrors)".contains(words))
+            #expect(pair.atClient.tlsErrors.first?.refusesCertificate == true)
+            pair.end()
+        }
+    }
+
+    @Test func `new files end the connection of a client that left the list, and no other`() async throws {
+        let files = try save(authority.issue("n", to: Self.node, valid: Self.valid))
+        let clients = try [authority, foreign].map { try save($0.issue("ai:x", to: .client, valid: Self.valid)) }
+        let lines = try clients.map { client in
+            try CertificateFacts(file: client.certificate).fingerprint.map { String(format: "%02x", $0) }.joined()
+        }
+        let list = files.directory + "/list"
+        try write(lines.joined(separator: "\n").utf8, to: list)
+        let server = try serve(files, list: list)
+        let pairs = try clients.map { try connect($0, to: server) }
+        #expect(pairs.map { $0.atServer.established?.vouched?.commonName } == ["ai:x", nil])
+        func connected(after text: String) throws -> [Bool] {
+            try write(text.utf8, to: list)
+            for _ in 0..<2 { server.look() }
+            for pair in pairs { pair.loop.advanceTime(by: .seconds(2)) }
+            return pairs.map { !$0.atServer.isInactive }
+        }
+        #expect(try connected(after: "") == [true, true])
+        #expect(try connected(after: lines[0] + "\nxyz") == [true, true])
+        #expect(server.problem == "mTLS allowlist line 2: unexpected character 'x' (in \(list))")
+        try save(authority.renew(files.certificate, valid: Self.valid), over: files)
+        #expect(try connected(after: lines[0]) == [true, false])
+        let later = try clients.map { try connect($0, to: server) }
+        #expect(later.map { $0.atServer.established != nil } == [true, false])
+        for pair in pairs + later { pair.end() }
+    }
+}
