@@ -53,7 +53,7 @@ let package = Package(
         .target(
             name: "RaftTCP",
             dependencies: [
-                "Raft", "RaftCore", "CChecksum", "Intake",
+                "Raft", "RaftCore", "CChecksum", "Intake", "TLS",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "Logging", package: "swift-log"),
@@ -116,7 +116,7 @@ let package = Package(
         .target(
             name: "ClusterTools",
             dependencies: [
-                "Client", "Intake", "JSON",
+                "Client", "Intake", "JSON", "TLS",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
             ]),
@@ -191,7 +191,7 @@ let package = Package(
             name: "mneme",
             dependencies: [
                 "Server", "ClusterTools", "Drills", "Measurements", "Import", "Client", "Intake", "Raft", "RaftCore",
-                "StateMachine", "Failpoint", "JSON", "MCPRelay", "MCPInstall",
+                "StateMachine", "Failpoint", "JSON", "MCPRelay", "MCPInstall", "TLS",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
             ],
@@ -246,7 +246,7 @@ let package = Package(
         .testTarget(
             name: "RaftTests",
             dependencies: [
-                "Raft", "RaftCore", "RaftTCP", "Simulator",
+                "Raft", "RaftCore", "RaftTCP", "Simulator", "TLS", "ClusterTools",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "Logging", package: "swift-log"),

@@ -9,9 +9,11 @@ public struct MemoryAPI: Sendable {
     private let rights: Access
     private let router: Router
     private let counters: RequestCounters
+    private let browsers: BrowserRule
 
     /// - Parameter rights: what everybody who reaches this door may do.
-    public init(_ operations: MemoryOperations, rights: Access = .all) {
+    public init(_ operations: MemoryOperations, rights: Access = .all, browsers: BrowserRule = BrowserRule()) {
+        self.browsers = browsers
         self.operations = operations
         self.rights = rights
         // What a message needs depends on its tool, so there the operations alone check the rights.
@@ -35,6 +37,10 @@ public struct MemoryAPI: Sendable {
     private func answer(_ request: APIRequest) async -> APIResponse {
         // Any OPTIONS is answered before routing, as the outermost layer of v0.6.3 does.
         if request.method == "OPTIONS" { return APIResponse(status: 200) }
+        if let reason = browsers.refusal(of: request) {
+            counters.countUnrouted()
+            return APIFailure.error(403, reason).response
+        }
         switch router.match(method: request.method, path: request.path) {
         case .unknownPath:
             counters.countUnrouted()

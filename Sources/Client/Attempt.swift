@@ -32,7 +32,9 @@ enum Attempt: Sendable {
 
     init(_ error: ExchangeError, at endpoint: Endpoint) {
         let failure = EndpointFailure(error, at: endpoint)
-        self = .failed(failure, mayHaveTakenEffect: error.mayHaveTakenEffect, isLasting: failure.isConnectFailure)
+        var isLasting = failure.isConnectFailure
+        if case .tlsRefused = error { isLasting = true }
+        self = .failed(failure, mayHaveTakenEffect: error.mayHaveTakenEffect, isLasting: isLasting)
     }
 }
 
@@ -56,5 +58,9 @@ extension HTTPResponse {
             || Self.earlyRefusals.contains { body.readableBytesView.starts(with: $0.utf8) }
     }
 
-    var foreignText: String { "HTTP status \(status) from something that is not Mneme (a proxy or another server)" }
+    var foreignText: String {
+        body.readableBytesView.starts(with: "a plain HTTP request came to a port for TLS".utf8)
+            ? "it speaks TLS only: use https://, and name its authority by --certs or MNEME_CERTS"
+            : "HTTP status \(status) from something that is not Mneme (a proxy or another server)"
+    }
 }

@@ -32,6 +32,13 @@ public struct ClusterJoin: Sendable {
             options: ClientOptions(callTimeoutMilliseconds: ClusterJoin.callMilliseconds, roundPauseMilliseconds: 200))
     }
 
+    /// The name of the cluster that answers.
+    public func name() async throws(ToolError) -> String {
+        do throws(ClientError) { return try await client.members().clusterID } catch {
+            throw ToolError("join the cluster", error)
+        }
+    }
+
     /// Returns as soon as the cluster has taken the node in as a learner; it catches up once it runs.
     ///
     /// Asking again for the same address gives the same id, as long as no node has spoken under it.

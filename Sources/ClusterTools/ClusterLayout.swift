@@ -11,7 +11,10 @@ public struct ClusterLayout: Hashable, Sendable {
         public var raftPort: Int
         /// Holds the data directory and the log file.
         public var directory: String
-        public var endpoint: Endpoint { Endpoint(host: "127.0.0.1", port: httpPort) }
+        /// With TLS, these are the node's directory of certificates and what its clients use.
+        public var certificates: String?
+        public var trust: ClientTrust?
+        public var endpoint: Endpoint { Endpoint(host: "127.0.0.1", port: httpPort, trust: trust) }
         public var dataDirectory: String { directory + "/data" }
         public var logPath: String { directory + "/node.log" }
     }
@@ -83,17 +86,30 @@ public struct ClusterLayout: Hashable, Sendable {
     /// The arguments of `mneme` that make this member join a running cluster.
     /// - Parameter replaced: the voter that leaves as soon as this one votes.
     public func arguments(for member: Member, joining endpoints: [Endpoint], replacing replaced: UInt64?) -> [String] {
-        let through = endpoints.map { "http://\($0)" }.joined(separator: ",")
+        let through = endpoints.map(\.url).joined(separator: ",")
         var words = ["--join", through]
         if let replaced { words += ["--replaces", "\(replaced)"] }
         return commonArguments(for: member) + words
     }
 
     private func commonArguments(for member: Member) -> [String] {
-        [
+        let tls: [String] = member.certificates.map { ["--certs", $0] } ?? []
+        return [
             "serve", "--data-dir", member.dataDirectory, "--host", "127.0.0.1", "--port", "\(member.httpPort)",
             "--raft-port", "\(member.raftPort)", "--exit-with-parent",
-        ] + serveArguments
+        ] + tls + serveArguments
+    }
+
+    /// Has all members speak TLS, and makes the certificates that the folder lacks.
+    public mutating func useCertificates(in path: String) throws(ToolError) {
+        let folder = CertificateFolder(path: URL(fileURLWithPath: path).standardized.path)
+        let holders: [CertificateFolder.Holder] = members.map { .node($0.id) } + [.admin]
+        let missing = holders.filter { !folder.has($0) }
+        if !missing.isEmpty { try folder.create(missing) }
+        for place in members.indices {
+            members[place].certificates = folder.files(of: holders[place]).directory
+            members[place].trust = .directory(folder.files(of: .admin).directory)
+        }
     }
 
     /// Makes the members' directories.

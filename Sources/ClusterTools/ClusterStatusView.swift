@@ -41,7 +41,8 @@ public struct ClusterStatusView: Sendable {
                 table.add([endpoint.description, "-", "-", "-", "-", "-", "-", "-", "-", "-", "-", reason])
             }
         }
-        return table.text + otherMembers + storage + peers + clusterWarning
+        let tls = TransportText.section(sights.compactMap(\.report))
+        return table.text + otherMembers + storage + tls + peers + clusterWarning
     }
 
     /// What each node keeps on its disk, and what waits there. Nodes of earlier builds do not say.

@@ -8,6 +8,8 @@ public struct ClusterUp: Sendable {
         public var nodes: Int
         public var directory: String
         public var basePort: Int
+        /// The folder of certificates; nil speaks no TLS.
+        public var certificates: String?
         public init(nodes: Int, directory: String, basePort: Int) {
             self.nodes = nodes
             self.directory = directory
@@ -26,9 +28,10 @@ public struct ClusterUp: Sendable {
     /// - Throws: `ToolError` for a port that is in use.
     public init(options: Options, executable: String = SystemText.ownExecutable()) throws(ToolError) {
         self.options = options
-        let layout = try ClusterLayout(
+        var layout = try ClusterLayout(
             nodes: options.nodes, directory: options.directory,
             clusterID: try ClusterName.ofDirectory(options.directory), basePort: options.basePort)
+        if let path = options.certificates { try layout.useCertificates(in: path) }
         cluster = LocalCluster(layout: layout, executable: executable)
     }
 
@@ -83,9 +86,13 @@ public struct ClusterUp: Sendable {
     private func printUsage() {
         let list = cluster.endpoints.map(\.description).joined(separator: ",")
         console.line()
-        for member in cluster.layout.members { console.line("  node \(member.id)  http://\(member.endpoint)") }
+        for member in cluster.layout.members { console.line("  node \(member.id)  \(member.endpoint.url)") }
         console.line()
         console.line("  export MNEME_ENDPOINTS=\(list)")
+        if case .directory(let path) = cluster.endpoints.first?.trust {
+            let quoted = path.replacing("'", with: #"'\''"#)
+            console.line("  export \(ClientTrust.variable)='\(quoted)'")
+        }
         console.line("  mneme store -T \"First note\" -c \"Any node takes it\"")
         console.line("  mneme recall \"note\"")
         console.line("  mneme cluster status --watch")

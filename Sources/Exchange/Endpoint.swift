@@ -7,8 +7,11 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
     public var host: String
     /// 1…65535; 0 for a Unix socket, whose path is `host`.
     public var port: Int
+    /// nil: plain HTTP.
+    public var trust: ClientTrust?
 
-    public init(host: String, port: Int) {
+    public init(host: String, port: Int, trust: ClientTrust? = nil) {
+        self.trust = trust
         self.host = host
         self.port = port
     }
@@ -20,28 +23,34 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
     public init(socketPath: String) { self.init(host: socketPath, port: 0) }
 
     public var socketPath: String? { port == 0 && host.hasPrefix("/") ? host : nil }
-    public var description: String { socketPath.map { "unix:\($0)" } ?? authority }
+    public var description: String { socketPath.map { "unix:\($0)" } ?? (trust == nil ? authority : url) }
+    public var url: String { (trust == nil ? "http://" : "https://") + authority }
 
     /// What stands in a `Host` header.
     public var authority: String {
         socketPath != nil ? "localhost" : host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
     }
 
-    /// Reads `host:port`, `[v6]:port`, or either behind `http://`, with an optional trailing slash, or `unix:/path`.
+    /// Reads `host:port`, `[v6]:port`, or either behind `http://` or `https://`, with an optional trailing slash, or
+    /// `unix:/path`.
+    /// - Parameter trust: if given, TLS is spoken unless the text says `http://`.
     /// - Throws: `EndpointError` naming the text and the reason.
-    public init(parsing text: String) throws(EndpointError) {
+    public init(parsing text: String, trust: ClientTrust? = nil) throws(EndpointError) {
         if text.hasPrefix("unix:/") {
             self.init(socketPath: String(text.dropFirst("unix:".count)))
             return
         }
         var rest = Substring(text)
+        var trust = trust
         if rest.hasPrefix("https://") {
-            throw EndpointError(text: text, reason: "https is not supported; use http://host:port")
-        }
-        if rest.hasPrefix("http://") {
+            trust = trust ?? .system
+            rest = rest.dropFirst("https://".count)
+        } else if rest.hasPrefix("http://") {
+            trust = nil
             rest = rest.dropFirst("http://".count)
         } else if rest.contains("://") {
-            throw EndpointError(text: text, reason: "unknown scheme; use host:port or http://host:port")
+            throw EndpointError(
+                text: text, reason: "unknown scheme; use host:port, http://host:port or https://host:port")
         }
         if rest.hasSuffix("/") { rest = rest.dropLast() }
         guard !rest.isEmpty else { throw EndpointError(text: text, reason: "it is empty") }
@@ -59,7 +68,7 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
         guard let port = Int(portText), (1...65535).contains(port), portText.utf8.allSatisfy({ $0 != 0x2b }) else {
             throw EndpointError(text: text, reason: "the port must be a number from 1 to 65535 (got '\(portText)')")
         }
-        self.init(host: String(host), port: port)
+        self.init(host: String(host), port: port, trust: trust)
     }
 
     private static func split(
@@ -85,11 +94,13 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
 
     /// Reads a comma list; blanks around the commas are dropped.
     /// - Throws: `EndpointError` for the first bad one, a repeated one, or an empty list.
-    public static func list(parsing text: String) throws(EndpointError) -> [Endpoint] {
+    public static func list(
+        parsing text: String, trust: ClientTrust? = .ofEnvironment
+    ) throws(EndpointError) -> [Endpoint] {
         var endpoints: [Endpoint] = []
         for part in text.split(separator: ",", omittingEmptySubsequences: true) {
             let trimmed = part.drop(while: { $0 == " " }).reversed().drop(while: { $0 == " " }).reversed()
-            let endpoint = try Endpoint(parsing: String(trimmed))
+            let endpoint = try Endpoint(parsing: String(trimmed), trust: trust)
             guard !endpoints.contains(endpoint) else {
                 throw EndpointError(text: text, reason: "\(endpoint) is listed twice")
             }

@@ -5,7 +5,9 @@
 public enum ExchangeError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Nobody listens there, or the name does not resolve.
     case connectFailed(String)
-    /// A certificate does not do, or the other side speaks no TLS.
+    /// A certificate does not do, or the other side speaks no TLS. The request was not read.
+    case tlsRefused(String)
+    /// TLS failed in some other way.
     case tlsFailed(String)
     /// No complete answer within the time given, in milliseconds.
     case timedOut(afterMilliseconds: Int64)
@@ -20,7 +22,7 @@ public enum ExchangeError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Whether the node may have acted on the request.
     public var mayHaveTakenEffect: Bool {
         switch self {
-        case .connectFailed, .queueFull: false
+        case .connectFailed, .tlsRefused, .queueFull: false
         case .closed(let afterSending): afterSending
         case .timedOut, .malformed, .bodyTooLarge, .tlsFailed: true
         }
@@ -29,7 +31,7 @@ public enum ExchangeError: Error, Hashable, Sendable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .connectFailed(let reason): "cannot connect: \(reason)"
-        case .tlsFailed(let reason): reason
+        case .tlsRefused(let reason), .tlsFailed(let reason): reason
         case .timedOut(let milliseconds): "no answer within \(milliseconds) ms"
         case .closed(true): "the connection closed before the answer came"
         case .closed(false): "the connection closed before the request was sent"

@@ -23,6 +23,7 @@ final class ExchangeHandler: ChannelInboundHandler {
     private var waiting = CircularBuffer<Exchange>()
     private var context: ChannelHandlerContext?
     private var failure: ExchangeError?
+    private var isPrivate = false
 
     init(limits: HTTPConnection.Limits) {
         queuedRequestsMax = limits.queuedRequestsMax
@@ -41,6 +42,7 @@ final class ExchangeHandler: ChannelInboundHandler {
         guard let context, context.channel.isActive, failure == nil else {
             // The handshake may have failed before anybody asked.
             if let failure, case .tlsFailed = failure { return completion(.failure(failure)) }
+            if let failure, case .tlsRefused = failure { return completion(.failure(failure)) }
             return completion(.failure(.closed(afterSending: false)))
         }
         guard waiting.count < queuedRequestsMax else {
@@ -107,7 +109,12 @@ final class ExchangeHandler: ChannelInboundHandler {
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         // Many servers hang up without the last word of TLS, which is no more than a connection that closed.
         guard let error = error as? TLSError, error != .truncated else { return end(.closed(afterSending: true)) }
-        end(.tlsFailed("\(error)"))
+        end(!isPrivate || error.refusesCertificate ? .tlsRefused("\(error)") : .tlsFailed("\(error)"))
+    }
+
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if event is TLSEstablished { isPrivate = true }
+        context.fireUserInboundEventTriggered(event)
     }
 
     /// Fails everything and closes.

@@ -47,12 +47,20 @@ public final class HTTPConnection: Sendable {
     }
 
     /// Opens a connection whose callbacks run on `eventLoop`.
-    /// - Parameter security: nil for plain HTTP.
+    /// - Parameter security: nil leaves it to the endpoint.
     /// - Returns: fails with `ExchangeError.connectFailed`.
     public static func connect(
         to endpoint: Endpoint, on eventLoop: any EventLoop, limits: Limits = Limits(),
         security: Security? = nil
     ) -> EventLoopFuture<HTTPConnection> {
+        if security == nil, let trust = endpoint.trust {
+            do throws(TLSError) {
+                let security: Security = (try trust.context(), endpoint.host)
+                return connect(to: endpoint, on: eventLoop, limits: limits, security: security)
+            } catch {
+                return eventLoop.makeFailedFuture(ExchangeError.connectFailed(error.description))
+            }
+        }
         let bootstrap = ClientBootstrap(group: eventLoop)
             .connectTimeout(.milliseconds(limits.connectTimeoutMilliseconds))
             .channelInitializer { channel in

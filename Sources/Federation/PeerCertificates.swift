@@ -16,9 +16,6 @@ public struct PeerCertificates: Sendable {
         self.authorityFile = authorityFile
     }
 
-    /// Before a node starts: files that do not do are to end that, and not a node that has begun to serve.
-    public func check() throws { _ = try context() }
-
     public func context() throws(TLSError) -> TLSContext {
         let isWhole = certificateFile != nil && keyFile != nil
         return try TLSContext.client(

@@ -108,8 +108,8 @@ public final class HTTPServer: Sendable {
     private func prepare(_ channel: any Channel) throws {
         let pipeline = channel.pipeline.syncOperations
         if let tls {
-            try pipeline.addHandlers(
-                TLSHandler(server: tls), TLSFailures(client: channel.remoteAddress, logger: logger))
+            let first: any ChannelHandler = options.allowsPlain ? OptionalTLS(server: tls) : TLSHandler(server: tls)
+            try pipeline.addHandlers(first, TLSFailures(client: channel.remoteAddress, logger: logger))
         }
         // The defaults of these limits have changed between versions of NIO.
         var limits = NIOHTTPDecoderLimitConfiguration()

@@ -23,6 +23,8 @@ public struct HTTPServerOptions: Sendable {
     public var backlog = 1_024
     /// A Unix socket that only its owner may use, in place of host and port. The file must not exist.
     public var socketPath: String?
+    /// A listener with TLS also takes connections without.
+    public var allowsPlain = false
 
     public init(idleTimeoutSeconds: Int64 = 120, headTimeoutSeconds: Int64 = 120, bodyTimeoutSeconds: Int64 = 60) {
         self.idleTimeoutSeconds = idleTimeoutSeconds

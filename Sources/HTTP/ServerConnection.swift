@@ -111,7 +111,9 @@ final class ServerConnection: ChannelDuplexHandler {
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if let tls = event as? TLSEstablished {
             source.isEncrypted = true
-            source.certificate = tls.clientFingerprint.map { .init(fingerprint: $0, isListed: true) }
+            source.certificate = tls.clientFingerprint.map {
+                .init(fingerprint: $0, subject: tls.vouched?.commonName, isListed: tls.isListed)
+            }
         }
         guard case ChannelEvent.inputClosed = event else { return }
         hasInputEnded = true

@@ -19,11 +19,22 @@ final class TLSFailures: ChannelInboundHandler {
         switch error {
         // HTTP says itself where a request ends, and many clients hang up without a word.
         case .truncated: return
-        case .notListed, .noClientCertificate: log(.notice, error)
+        case .notListed, .noClientCertificate, .notVouched, .withdrawn: log(.notice, error)
+        case .plainHTTP: explain(error, context)
         // Whoever only looks whether the port is open does this too.
         default: log(.debug, error)
         }
         context.fireErrorCaught(error)
+    }
+
+    /// A client that only saw its connection close could not tell whether its write took effect, nor what to change.
+    private func explain(_ error: TLSError, _ context: ChannelHandlerContext) {
+        log(.debug, error)
+        let body = "\(error)\n"
+        let head = "HTTP/1.1 400 Bad Request\r\nconnection: close\r\ncontent-length: \(body.utf8.count)\r\n\r\n"
+        // Without the handler the connection is closed already. What its context writes is not encrypted.
+        let socket = try? context.pipeline.syncOperations.context(handlerType: TLSHandler.self)
+        socket?.writeAndFlush(NIOAny(ByteBuffer(string: head + body)), promise: nil)
     }
 
     private func log(_ level: Logger.Level, _ error: TLSError) {

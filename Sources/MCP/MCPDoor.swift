@@ -77,9 +77,6 @@ public final class MCPDoor: Sendable {
     }
 
     private static func refusal(of request: APIRequest) -> (status: Int, reason: String)? {
-        if let origin = request.headers["origin"], !MCPHeaders.isLocal(origin: origin) {
-            return (403, "a page from \(Validation.shortened(origin)) may not call this node")
-        }
         guard request.headers["content-type"]?.lowercased().hasPrefix("application/json") == true else {
             return (415, "Content-Type must be application/json")
         }

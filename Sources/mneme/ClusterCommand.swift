@@ -23,6 +23,7 @@ struct ClusterUpCommand: AsyncParsableCommand {
         abstract: "Start real nodes on this machine and stop them all on Ctrl-C.",
         discussion: """
             mneme cluster up --nodes 3
+            mneme cluster up --tls
             mneme cluster up --nodes 5 --directory /var/tmp/five --base-port 9200
 
             Node N listens for HTTP on the base port + N - 1, and for the other nodes 100 above that.
@@ -35,9 +36,14 @@ struct ClusterUpCommand: AsyncParsableCommand {
     var directory = "./mneme-cluster"
     @Option(name: .long, help: "HTTP port of node 1.")
     var basePort = 9077
+    @Flag(help: "Speak TLS between the nodes and to clients; certificates that are missing are made.")
+    var tls = false
+    @Option(help: "What `mneme certs create` made; implies --tls. (default: ./mneme-certs)")
+    var certs: String?
 
     func validate() throws {
         guard nodes == 3 || nodes == 5 else { throw ValidationError("--nodes must be 3 or 5 (got \(nodes))") }
+        guard certs != "" else { throw ValidationError("--certs must name a directory") }
         let portMax = 65_535 - ClusterLayout.raftPortOffset - nodes + 1
         guard (1...portMax).contains(basePort) else {
             throw ValidationError("--base-port must be 1 to \(portMax) (got \(basePort))")
@@ -45,8 +51,9 @@ struct ClusterUpCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let up = try ClusterUp(
-            options: ClusterUp.Options(nodes: nodes, directory: directory, basePort: basePort))
+        var options = ClusterUp.Options(nodes: nodes, directory: directory, basePort: basePort)
+        options.certificates = certs ?? (tls ? CertificateFolder.pathDefault : nil)
+        let up = try ClusterUp(options: options)
         let code = await up.run()
         if code != ExitStatus.success { throw ExitCode(code) }
     }

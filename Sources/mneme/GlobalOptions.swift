@@ -8,9 +8,13 @@ struct ClientArguments: ParsableArguments {
     @Option(
         name: .long,
         help: ArgumentHelp(
-            "Comma list of nodes, host:port or http://host:port, tried in order. (env MNEME_ENDPOINTS)",
+            "Comma list of nodes, host:port or http(s)://host:port, tried in order. (env MNEME_ENDPOINTS)",
             valueName: "a,b,c"))
     var endpoints: String?
+
+    @Option(
+        help: ArgumentHelp("Speak TLS with the ca.crt, tls.crt and tls.key here. (env MNEME_CERTS)", valueName: "dir"))
+    var certs: String?
 
     @Flag(name: .long, help: "One line of JSON on standard output.")
     var json = false
@@ -32,13 +36,13 @@ struct ClientArguments: ParsableArguments {
         }
     }
 
-    func parsedEndpoints() throws(EndpointError) -> [Endpoint] { try Self.endpoints(endpoints) }
+    func parsedEndpoints() throws(EndpointError) -> [Endpoint] { try Self.endpoints(endpoints, certs: certs) }
 
     /// - Parameter endpoints: as given on the command line, if they were.
-    static func endpoints(_ endpoints: String?) throws(EndpointError) -> [Endpoint] {
+    static func endpoints(_ endpoints: String?, certs: String? = nil) throws(EndpointError) -> [Endpoint] {
         let environment = ProcessInfo.processInfo.environment["MNEME_ENDPOINTS"]
-        guard let text = endpoints ?? environment.flatMap({ $0.isEmpty ? nil : $0 }) else { return [.default] }
-        return try Endpoint.list(parsing: text)
+        let text = endpoints ?? environment.flatMap { $0.isEmpty ? nil : $0 } ?? Endpoint.default.description
+        return try Endpoint.list(parsing: text, trust: certs.map(ClientTrust.directory) ?? .ofEnvironment)
     }
 
     /// - Parameter agentID: sent with every request; nil sends none.
@@ -65,7 +69,9 @@ extension ReadLevel: ExpressibleByArgument {}
 /// Lets options of the whole program stand before the command, as in `mneme --json store …`.
 enum ArgumentOrder {
     private static let flags: Set<String> = ["--json"]
-    private static let options: Set<String> = ["--endpoints", "--agent-id", "--timeout", "--api-key", "--db"]
+    private static let options: Set<String> = [
+        "--endpoints", "--agent-id", "--timeout", "--api-key", "--db", "--certs",
+    ]
     /// Commands that only hold others: their options belong behind the second word.
     private static let groups: Set<String> = ["cluster", "drill", "log", "help", "personal"]
 

@@ -81,14 +81,21 @@ struct MCPCommand: ParsableCommand {
         @OptionGroup var target: Target
         @Option(help: "Which tools the model is shown: 7, or all 43.") var profile = Offer.Profile.full
         @Option(help: "Nodes of a cluster, instead of your own node. (env MNEME_ENDPOINTS)") var endpoints: String?
+        @Option(help: "Directory of certificates for those nodes. (env MNEME_CERTS)") var certs: String?
         @Option(help: "The name under which this agent writes.") var agentId: String?
 
         func run() throws {
             var entry = ServerEntry(executable: SystemText.ownExecutable(), ProcessInfo.processInfo.environment)
             if profile != .full { entry.arguments += ["--profile", profile.rawValue] }
             if ClientArguments.areNamed(endpoints) {
-                let list = try ClientArguments.endpoints(endpoints).map(\.description)
-                entry.environment["MNEME_ENDPOINTS"] = list.joined(separator: ",")
+                let list = try ClientArguments.endpoints(endpoints, certs: certs)
+                for case .directory(let path)? in list.map(\.trust) {
+                    entry.environment[ClientTrust.variable] = URL(fileURLWithPath: path).path
+                }
+                // Beside certificates, an endpoint without a scheme would mean TLS.
+                let needsScheme = entry.environment[ClientTrust.variable] != nil
+                let texts = list.map { needsScheme && $0.socketPath == nil ? $0.url : $0.description }
+                entry.environment["MNEME_ENDPOINTS"] = texts.joined(separator: ",")
             }
             if let agentId { entry.environment["AI_MEMORY_AGENT_ID"] = try CallerIdentity.agentID(flag: agentId) }
             try target.set(entry)

@@ -57,6 +57,9 @@ struct RecoverCommand: AsyncParsableCommand {
             print(
                 "node \(outcome.nodeID) takes its place; start it with: mneme serve --data-dir \(dataDirectory) "
                     + "and the --host and --port it had")
+            if endpoints.contains(where: { $0.trust != nil }) {
+                print("its --certs must be for the new number: mneme certs create --nodes \(outcome.nodeID)=HOST")
+            }
         } catch {
             throw ServeFailure(message: "\(error)")
         }

@@ -24,8 +24,7 @@ struct ServeCommand: AsyncParsableCommand {
               mneme serve --join http://127.0.0.1:9077 --data-dir n5 --port 9081 --raft-port 9181 --replaces 2
 
             A node ends with code 0 when the cluster removes it, with 78 when the cluster does not take it, with 70 when
-            its disk fails. Without --mtls-allowlist everybody who reaches the HTTP port may read and write, and the
-            port for other nodes trusts its network: bind to loopback, or to a network you trust.
+            its disk fails. Without --certs the port for other nodes trusts its network; see `mneme certs create`.
             """)
 
     @Option(name: .customLong("data-dir"), help: "Directory for log and database; created when missing.")
@@ -34,12 +33,7 @@ struct ServeCommand: AsyncParsableCommand {
     var host = "127.0.0.1"
     @Option(help: "Port for HTTP clients; 0 picks a free one.")
     var port = 9077
-    @Option(help: "Speak TLS to clients: PEM file with this node's certificate and what leads to its authority.")
-    var tlsCert: String?
-    @Option(help: "PEM file with the certificate's private key, without a passphrase.")
-    var tlsKey: String?
-    @Option(help: "Let in only clients whose certificate's SHA-256 is in this file, one a line.")
-    var mtlsAllowlist: String?
+    @OptionGroup(title: "TLS and browsers") var transport: TransportFlags
     @Option(help: "This node's number, at least 1; never reuse one whose data is gone. (default: 1, or the next free)")
     var nodeID: UInt64?
     @Option(help: "Name of the cluster, the same on all its nodes. (default: mneme)")
@@ -131,7 +125,6 @@ struct ServeCommand: AsyncParsableCommand {
         logger.logLevel = Logger.Level(rawValue: logLevel) ?? .info
         let end: NodeEnd
         do {
-            if configuration.federation != nil { try configuration.peerCertificates.check() }
             end = try await NodeServer(configuration: configuration, logger: logger).run()
         } catch {
             throw ServeFailure(message: "\(error)")
@@ -148,11 +141,10 @@ struct ServeCommand: AsyncParsableCommand {
             dataDirectory: dataDirectory, host: host, port: port, nodeID: nodeID, clusterName: clusterID, peers: peers,
             raftPort: raftPort, advertise: advertise)
         flags.raftHost = raftHost
-        flags.tlsCertificate = tlsCert
-        flags.tlsKey = tlsKey
-        flags.mtlsAllowlist = mtlsAllowlist
+        transport.fill(&flags)
         do {
             var founding = try ServeConfiguration.founding(of: flags)
+            if founding == nil { try flags.takeNumberOfCertificate() }
             if founding == nil, let join { founding = try await joined(flags, join) }
             return try ServeConfiguration(flags: flags, founding: founding)
         } catch let problem as ServeConfiguration.Problem {
@@ -164,12 +156,17 @@ struct ServeCommand: AsyncParsableCommand {
     private func joined(_ flags: ServeFlags, _ join: String) async throws -> Founding {
         let address = try flags.joinAddress()
         let endpoints: [Endpoint]
-        do { endpoints = try Endpoint.list(parsing: join) } catch { throw ValidationError("--join: \(error)") }
+        let trust = ClientTrust.ofEnvironment ?? flags.certificates.map(ClientTrust.directory)
+        do { endpoints = try Endpoint.list(parsing: join, trust: trust) } catch {
+            throw ValidationError("--join: \(error)")
+        }
         let ticket: ClusterJoin.Ticket
         do {
-            ticket = try await ClusterJoin(endpoints: endpoints).ask(
+            let cluster = ClusterJoin(endpoints: endpoints)
+            if flags.certificates != nil { try flags.checkCertificates(joining: await cluster.name()) }
+            ticket = try await cluster.ask(
                 NewMember(
-                    id: nodeID, address: address, priority: priority, isLearner: learner, replaces: replaces))
+                    id: flags.nodeID, address: address, priority: priority, isLearner: learner, replaces: replaces))
         } catch {
             throw ServeFailure(message: "\(error)")
         }

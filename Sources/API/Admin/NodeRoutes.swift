@@ -18,6 +18,7 @@ enum NodeRoutes {
     private static func status(_ call: RouteCall) async throws -> APIResponse {
         let status = await call.operations.status(call.caller)
         let federation = await federationDocument(call)
+        let tls = status.transport?.document ?? .null
         let body: JSONValue = [
             "applied_index": .number(status.appliedIndex), "clock": document(status.clock),
             "cluster_id": .string(status.clusterID),
@@ -27,7 +28,7 @@ enum NodeRoutes {
             "leader_id": .number(status.leaderID), "log_bytes": .number(status.logBytes),
             "membership": .string(status.membership), "node_id": .number(status.nodeID),
             "peers": .array(status.members.map(MembershipRoutes.document)), "role": .string(status.role),
-            "storage": storageDocument(status.storage),
+            "storage": storageDocument(status.storage), "tls": tls,
             "term": .number(status.term), "uptime_ms": .number(status.uptimeMilliseconds),
             "vectors": status.vectors.map(document) ?? .null,
         ]

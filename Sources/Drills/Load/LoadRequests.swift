@@ -67,7 +67,7 @@ struct LoadRequests {
     private func request(_ line: String, _ headers: String, _ body: [UInt8]) -> ByteBuffer {
         var buffer = ByteBuffer()
         buffer.reserveCapacity(192 + headers.utf8.count + body.count)
-        buffer.writeString("\(line) HTTP/1.1\r\nHost: \(endpoint)\r\n")
+        buffer.writeString("\(line) HTTP/1.1\r\nHost: \(endpoint.authority)\r\n")
         buffer.writeString(headers)
         buffer.writeString("\r\n")
         buffer.writeBytes(body)

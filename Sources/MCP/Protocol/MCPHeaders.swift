@@ -47,15 +47,6 @@ public enum MCPHeaders {
         }
     }
 
-    /// A browser sends `Origin` with every POST, also for a page whose name was rebound to this machine.
-    static func isLocal(origin: String) -> Bool {
-        let parts = origin.lowercased().split(separator: "://", maxSplits: 1)
-        guard parts.count == 2 else { return false }
-        return ["localhost", "127.0.0.1", "[::1]"].contains { host in
-            parts[1] == host || (parts[1].hasPrefix(host + ":") && UInt16(parts[1].dropFirst(host.count + 1)) != nil)
-        }
-    }
-
     private static func subject(of request: RPCMessage) -> String? {
         switch request.method {
         case "tools/call", "prompts/get": request.parameters["name"]?.stringValue

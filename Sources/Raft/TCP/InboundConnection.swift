@@ -6,6 +6,7 @@
 
 import NIOCore
 import Raft
+import TLS
 
 final class InboundConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
@@ -21,6 +22,7 @@ final class InboundConnection: ChannelInboundHandler {
     private var phase = Phase.expectingHello
     private var decoder = FrameDecoder(bodyBytesMax: Frame.smallestUsefulBodyBytesMax)
     private var hello: Result<Hello, WireError>?
+    private var tls: TLSEstablished?
     private var batch: [Message] = []
     private var batchBytes = 0
     private var handshakeTimeout: Scheduled<Void>?
@@ -58,7 +60,17 @@ final class InboundConnection: ChannelInboundHandler {
         context.fireChannelReadComplete()
     }
 
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if let event = event as? TLSEstablished { tls = event }
+        context.fireUserInboundEventTriggered(event)
+    }
+
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        if let error = error as? TLSError, error != .truncated, error != .closedInHandshake {
+            handshakeTimeout?.cancel()
+            let hint = error == .notTLS ? "; start it with --certs, or this node with --allow-plain nodes" : ""
+            return close(context, because: "\(error)\(hint)")
+        }
         core.logger.debug("connection of a peer failed", metadata: ["reason": "\(error)"])
         phase = .closing
         context.close(promise: nil)
@@ -105,6 +117,9 @@ final class InboundConnection: ChannelInboundHandler {
     }
 
     private func readHello(_ buffer: ByteBuffer, context: ChannelHandlerContext) throws {
+        if decoder.unfinishedBytes == 0, buffer.readableBytesView.starts(with: [0x16, 0x03]) {
+            return close(context, because: "the other side speaks TLS, and this node was started without --certs")
+        }
         try buffer.withUnsafeReadableBytes { bytes in
             try decoder.feed(bytes) { body throws(WireError) in
                 // The dialler waits for the welcome, so nothing may follow its hello.
@@ -129,12 +144,16 @@ final class InboundConnection: ChannelInboundHandler {
     }
 
     private func answer(_ hello: Hello, context: ChannelHandlerContext) {
+        // This comes first, because even a refusal tells something of the cluster.
+        if let tls, let reason = core.security?.refusal(of: tls, as: hello.from) {
+            return close(context, because: reason)
+        }
         guard let version = hello.commonVersion(core.options.protocolVersions) else {
             let (theirs, ours) = (hello.versions.upperBound, core.options.protocolVersions.upperBound)
             refuse(.otherVersion, context: context, because: "\(WireError.protocolVersion(theirs: theirs, ours: ours))")
             return
         }
-        if let reason = core.admit(hello, on: context.channel) {
+        if let reason = core.admit(hello, on: context.channel, isEncrypted: tls != nil) {
             let proof = version >= Hello.claimsVersion ? core.admission.proof(to: hello.from) : nil
             refuse(reason, proof: proof, context: context, because: "\(hello.from) wants \(hello.to): \(reason)")
             return

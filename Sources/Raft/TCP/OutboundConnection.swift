@@ -4,6 +4,7 @@
 
 import NIOCore
 import Raft
+import TLS
 
 final class OutboundConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
@@ -28,6 +29,11 @@ final class OutboundConnection: ChannelInboundHandler {
         } catch {
             errorCaught(context: context, error: error)
         }
+    }
+
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if let tls = event as? TLSEstablished { link.secured(tls, generation: generation) }
+        context.fireUserInboundEventTriggered(event)
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {

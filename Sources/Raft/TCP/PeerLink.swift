@@ -7,6 +7,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import Raft
+import TLS
 
 final class PeerLink {
     private enum Phase {
@@ -33,6 +34,7 @@ final class PeerLink {
     private var phase = Phase.idle
     /// Grows with every dial and every end, so that news of an older connection is recognised and ignored.
     private var generation: UInt64 = 0
+    private var tls = DialledTLS.unused
     private var failuresInARow = 0
     private var wasConnected = false
     /// The answer to the latest dial, when it was a refusal.
@@ -57,6 +59,7 @@ final class PeerLink {
     var currentStatistics: PeerStatistics {
         var result = statistics
         result.bytesQueued = queuedBytes
+        result.isPlain = (result.isConnected && tls == .unused) || core.inbound[peer]?.isEncrypted == false
         return result
     }
 
@@ -118,14 +121,15 @@ final class PeerLink {
 
     // MARK: Connecting
 
-    func dial() {
+    func dial(offersTLS: Bool = true) {
+        tls = offersTLS && core.security != nil ? .offered : .unused
         generation += 1
         let mine = generation
         phase = .dialling
         problem = nil
         refusal = nil
         rejection = nil
-        let address = statistics.address
+        let address = core.options.detours[statistics.address] ?? statistics.address
         SocketOptions.dialling(ClientBootstrap(group: core.eventLoop), options: core.options)
             .connect(host: address.host, port: address.port).assumeIsolated().whenComplete { result in
                 switch result {
@@ -166,6 +170,14 @@ final class PeerLink {
         dial()
     }
 
+    /// A peer that was restarted with certificates between the offer of TLS and the plain dial takes that dial. Its own
+    /// connection then shows that it can do better.
+    func leavePlain() {
+        guard case .ready(let channel) = phase, tls == .unused, core.inbound[peer]?.isEncrypted == true else { return }
+        problem = "it speaks TLS now"
+        channel.close(promise: nil)
+    }
+
     /// - Returns: the channel that is left to be closed.
     func stop() -> (any Channel)? {
         let channel: (any Channel)?
@@ -197,11 +209,27 @@ final class PeerLink {
         channel.closeFuture.assumeIsolated().whenComplete { _ in self.closed(generation: mine) }
         do {
             try channel.pipeline.syncOperations.addHandler(OutboundConnection(link: self, generation: mine))
+            if tls == .offered, let context = core.security?.context {
+                return try channel.pipeline.syncOperations.addHandler(
+                    TLSHandler(diallingNode: context), position: .first)
+            }
         } catch {
             problem = "\(error)"
             channel.close(promise: nil)
             return
         }
+        sendHello(channel)
+    }
+
+    /// The hello names the cluster, so it goes only to the node that was meant.
+    func secured(_ established: TLSEstablished, generation securing: UInt64) {
+        guard securing == generation, case .greeting(let channel, _) = phase else { return }
+        tls = .answered
+        problem = core.security?.refusal(of: established, as: peer)
+        if problem == nil { sendHello(channel) } else { channel.close(promise: nil) }
+    }
+
+    private func sendHello(_ channel: any Channel) {
         let hello = ControlFrame.hello(core.hello(to: peer))
         channel.writeAndFlush(hello.frame(allocator: channel.allocator), promise: nil)
     }
@@ -248,9 +276,11 @@ final class PeerLink {
             if wasConnected { statistics.reconnects += 1 }
             wasConnected = true
             statistics.isConnected = true
+            statistics.dialProblem = nil
             core.logger.info("connected to peer", metadata: metadata)
             core.asked(peer)
             core.report(.connected(peer))
+            leavePlain()
         }
     }
 
@@ -286,7 +316,9 @@ final class PeerLink {
 
     /// What went wrong on the wire; the channel is about to close.
     func failed(_ error: any Error, generation failing: UInt64) {
-        if failing == generation, problem == nil { problem = "\(error)" }
+        guard failing == generation, problem == nil else { return }
+        tls.failed(error)
+        problem = tls == .declined ? "it hung up on TLS; was it started with --certs?" : "\(error)"
     }
 
     private func closed(generation closing: UInt64) {
@@ -298,6 +330,7 @@ final class PeerLink {
         case .dialling: connectionFailed()
         case .greeting(_, let timeout):
             timeout.cancel()
+            if tls == .declined, core.security?.allowsPlain == true { return dial(offersTLS: false) }
             connectionFailed()
         case .ready:
             statistics.isConnected = false
@@ -314,6 +347,7 @@ final class PeerLink {
 
     private func connectionFailed() {
         statistics.failedDials += 1
+        statistics.dialProblem = problem
         // The first failure of a row is news, and so is the first refusal; the others are not.
         let isNewRefusal = refusal != nil && refusal != loggedRefusal
         loggedRefusal = refusal

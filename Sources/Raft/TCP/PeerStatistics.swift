@@ -9,6 +9,10 @@ public struct PeerStatistics: Hashable, Sendable {
     public var isConnected = false
     /// The peer's connection to this node is up and welcomed.
     public var isInboundConnected = false
+    /// One of these connections is up without TLS.
+    public var isPlain = false
+    /// Why the latest dial failed; nil once one has succeeded.
+    public var dialProblem: String?
     /// Version of the protocol on this node's connection; nil before the first one.
     public var protocolVersion: UInt16?
     /// Names the peer's data directory, as it said itself; nil before the first connection.

@@ -26,6 +26,8 @@ public struct TCPOptions: Hashable, Sendable {
     public var learnedPeersMax: Int = 64
     /// Versions of the protocol this node speaks; only tests of mixed versions give others than the build's.
     public var protocolVersions: ClosedRange<UInt16> = Hello.protocolVersions
+    /// Where to dial instead of a peer's address. The fault harness gives every pair of nodes a port of its own by it.
+    public var detours: [PeerAddress: PeerAddress] = [:]
 
     public init() {}
 

@@ -37,11 +37,12 @@ public final class TCPTransport: Transport {
     ///   - joinedIdentity: what the cluster told a node that joined it; zero for a founder.
     ///   - peers: where the other nodes listen; an entry for this node itself is ignored.
     ///   - runs: by which older copies of data directories are known; nil: they are not.
+    ///   - security: nil speaks no TLS.
     ///   - eventLoop: the core's loop; all channels live on it and messages are delivered on it.
     public init(
         nodeID: NodeID, clusterID: [UInt8], incarnation: UInt64 = 0, advertised: PeerAddress? = nil,
         committed: Configuration = .none, joinedIdentity: UInt64 = 0, peers: [NodeID: PeerAddress],
-        runs: PeerRuns? = nil,
+        runs: PeerRuns? = nil, security: PeerSecurity? = nil,
         eventLoop: any EventLoop, options: TCPOptions = TCPOptions(), logger: Logger
     ) {
         self.nodeID = nodeID
@@ -52,7 +53,7 @@ public final class TCPTransport: Transport {
                 admission: PeerAdmission(
                     nodeID: nodeID, clusterID: clusterID, incarnation: incarnation, configuration: committed,
                     joinedIdentity: joinedIdentity),
-                advertised: advertised, peers: peers, runs: runs,
+                advertised: advertised, peers: peers, runs: runs, security: security,
                 eventLoop: eventLoop, options: options, logger: logger),
             eventLoop: eventLoop)
     }

@@ -7,6 +7,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import Raft
+import TLS
 
 final class TransportCore {
     private enum Phase {
@@ -20,10 +21,12 @@ final class TransportCore {
         var channel: any Channel
         var incarnation: UInt64
         var run: RunMark
+        var isEncrypted: Bool
     }
 
     let eventLoop: any EventLoop
     let options: TCPOptions
+    let security: PeerSecurity?
     let logger: Logger
     private var advertised: PeerAddress?
     private var phase = Phase.idle
@@ -55,9 +58,10 @@ final class TransportCore {
 
     init(
         admission: PeerAdmission, advertised: PeerAddress?, peers: [NodeID: PeerAddress],
-        runs: PeerRuns?, eventLoop: any EventLoop, options: TCPOptions, logger: Logger
+        runs: PeerRuns?, security: PeerSecurity?, eventLoop: any EventLoop, options: TCPOptions, logger: Logger
     ) {
         self.runs = runs
+        self.security = security
         participation = Participation(phase: runs == nil ? .open : .asking)
         self.admission = admission
         self.advertised = advertised
@@ -191,6 +195,12 @@ final class TransportCore {
         unidentified[identifier] = channel
         channel.closeFuture.assumeIsolated().whenComplete { _ in self.unidentified[identifier] = nil }
         do {
+            if let security {
+                let tls = security.context
+                let first: any ChannelHandler =
+                    security.allowsPlain ? OptionalTLS(server: tls) : TLSHandler(server: tls)
+                try channel.pipeline.syncOperations.addHandler(first)
+            }
             try channel.pipeline.syncOperations.addHandler(InboundConnection(core: self))
         } catch {
             return channel.eventLoop.makeFailedFuture(error)
@@ -199,7 +209,7 @@ final class TransportCore {
     }
 
     /// Decides about a connection that said hello; a nil answer means that it is taken.
-    func admit(_ hello: Hello, on channel: any Channel) -> HandshakeRefusal.Reason? {
+    func admit(_ hello: Hello, on channel: any Channel, isEncrypted: Bool) -> HandshakeRefusal.Reason? {
         let node = hello.from
         if let reason = admission.refusal(of: hello) {
             report(.rejected(node, reason))
@@ -207,7 +217,8 @@ final class TransportCore {
         }
         unidentified[ObjectIdentifier(channel)] = nil
         let older = inbound.updateValue(
-            Inbound(channel: channel, incarnation: hello.incarnation, run: hello.run), forKey: node)
+            Inbound(channel: channel, incarnation: hello.incarnation, run: hello.run, isEncrypted: isEncrypted),
+            forKey: node)
         channel.closeFuture.assumeIsolated().whenComplete { _ in self.inboundClosed(channel, from: node) }
         // The peer knows best which of its connections it uses: the newest.
         older?.channel.close(promise: nil)
@@ -215,6 +226,7 @@ final class TransportCore {
         links[node]?.statistics.isInboundConnected = true
         logger.info("peer connected", metadata: ["peer": "\(node)", "from": "\(describe(channel))"])
         report(.inboundConnected(node))
+        links[node]?.leavePlain()
         links[node]?.peerIsUp()
         return nil
     }

@@ -1,4 +1,5 @@
 import Raft
+import RaftTCP
 import Service
 import StateMachine
 
@@ -292,6 +293,7 @@ final class MemoryCluster: MemoryService {
             uptimeMilliseconds: (facts.clock.monotonicNanoseconds() - facts.startedNanoseconds) / 1_000_000,
             membership: ownRole ?? (core.configuration.wasRemoved(own) ? "removed" : "unknown"), members: view.members)
         status.storage = await facts.storage.report(node.gauges)
+        status.transport = await facts.certificates.report(facts.transport)
         if store.keepsVectors { status.vectors = store.vectorReport() }
         status.clock = NodeStatus.Clock(
             errorMilliseconds: facts.clock.errorNanoseconds / 1_000_000,
@@ -302,11 +304,12 @@ final class MemoryCluster: MemoryService {
 
     func metricsText() async -> String {
         let storage = await facts.storage.report(node.gauges)
+        let tls = await facts.certificates.metricsText(facts.transport)
         return ClusterMetrics.text(
             core: node.status, applied: store.applied(), gauges: node.gauges.current,
             vectors: store.keepsVectors ? store.vectorReport() : nil, nodeID: facts.nodeID)
             + ClusterMetrics.text(storage, problems: node.gauges.problems.current, nodeID: facts.nodeID)
-            + NodeOutput.metricsText(nodeID: facts.nodeID)
+            + NodeOutput.metricsText(nodeID: facts.nodeID) + tls
     }
 }
 
@@ -321,4 +324,6 @@ struct NodeFacts: Sendable {
     /// Tells when the cluster has no place for this node any more.
     var ending: EndSignal
     var storage: NodeStorage
+    var certificates: CertificateKeeper
+    var transport: TCPTransport
 }

@@ -9,7 +9,6 @@ import Raft
 import RaftTCP
 import StateMachine
 import StoreMachine
-import TLS
 
 /// One running node: opens its directory, joins log, store, network and HTTP, and stops them in order.
 ///
@@ -47,7 +46,8 @@ public final class NodeServer: Sendable {
     ) async throws -> NodeEnd {
         var httpOptions = HTTPServerOptions()
         httpOptions.connectionsMax = try DescriptorLimit.connectionsMax(wanted: httpOptions.connectionsMax)
-        let tls = try configuration.security?.open(logger)
+        let tls = try CertificateKeeper(configuration, logger: logger)
+        httpOptions.allowsPlain = tls.allowsPlainClients
         var directory = try DataDirectory.open(configuration)
         let embedding = try openEmbedder(logger).map { EmbeddingService($0) }
         var storeOptions = directory.storage.budget.fit(StoreOptions())
@@ -70,12 +70,12 @@ public final class NodeServer: Sendable {
         let ending = EndSignal(logger: logger)
         let parts = try RunningParts(
             configuration: configuration, directory: directory, store: store, embedding: embedding,
-            replicated: replicated, logger: logger)
+            replicated: replicated, certificates: tls, logger: logger)
         let node = try parts.makeNode(started, machine: machine, ending: ending, logger: logger)
         node.start()
         let raftAddress = try await listen(parts, node, ending)
         let service = parts.makeService(node, ending)
-        let federation = try parts.makeFederation(service, node, logger: logger)
+        let federation = parts.makeFederation(service, node, logger: logger)
         let http = makeHTTPServer(
             parts.makeAPI(service, node, federation), options: httpOptions, tls: tls, loops: parts.clientLoops,
             raftAddress: raftAddress, ready: ready)
@@ -169,7 +169,7 @@ public final class NodeServer: Sendable {
     }
 
     private func makeHTTPServer(
-        _ api: MemoryAPI, options: HTTPServerOptions, tls: TLSContext?, loops: MultiThreadedEventLoopGroup,
+        _ api: MemoryAPI, options: HTTPServerOptions, tls: CertificateKeeper, loops: MultiThreadedEventLoopGroup,
         raftAddress: PeerAddress?, ready: (@Sendable (Int) -> Void)?
     ) -> HTTPServer {
         if let personal = configuration.personal {
@@ -177,15 +177,19 @@ public final class NodeServer: Sendable {
         }
         let (nodeID, host) = (configuration.nodeID, configuration.host)
         let group = raftAddress.map { "raft \($0)" } ?? "a group of one"
-        let scheme = tls == nil ? "http" : "https"
+        let scheme = tls.forClients == nil ? "http" : "https"
         return HTTPServer(
-            host: host, port: configuration.port, options: options, tls: tls, eventLoopGroup: loops, logger: logger,
+            host: host, port: configuration.port, options: options, tls: tls.forClients, eventLoopGroup: loops,
+            logger: logger,
             onBound: { port in
                 let address = PeerAddress(host: host, port: port)
                 NodeOutput.announce("mneme: node \(nodeID) ready: \(scheme)://\(address) (\(group))")
                 ready?(port)
             },
-            handler: { await api.respond(to: $0) })
+            handler: { request in
+                tls.note(request.source)
+                return await api.respond(to: request)
+            })
     }
 }
 

@@ -28,17 +28,19 @@ struct RunningParts {
     /// What everybody but consensus goes by.
     let clusterClock: ClusterClock
     let transport: TCPTransport
+    let certificates: CertificateKeeper
     private let threads: Threads
 
     /// - Parameter replicated: the configuration the state machine holds; nil while none was applied.
     init(
         configuration: ServeConfiguration, directory: DataDirectory, store: MemoryStore,
-        embedding: EmbeddingService?, replicated: Configuration?, logger: Logger
+        embedding: EmbeddingService?, replicated: Configuration?, certificates: CertificateKeeper, logger: Logger
     ) throws {
         self.configuration = configuration
         self.directory = directory
         self.store = store
         self.embedding = embedding
+        self.certificates = certificates
         let loop = raftLoops.next()
         clock = SystemClock(timerLoop: loop)
         let agreed = store.agreedTime()
@@ -50,8 +52,8 @@ struct RunningParts {
             nodeID: NodeID(configuration.nodeID), clusterID: configuration.clusterIDBytes,
             incarnation: directory.identity.incarnation, advertised: configuration.founding.address,
             committed: replicated ?? configuration.founding.configuration,
-            joinedIdentity: configuration.founding.identity, peers: seeds, runs: runs, eventLoop: loop,
-            options: TCPOptions(), logger: logger)
+            joinedIdentity: configuration.founding.identity, peers: seeds, runs: runs, security: certificates.forNodes,
+            eventLoop: loop, options: configuration.transportOptions, logger: logger)
         // All members are asked whether they know this directory, not just those that it was founded with.
         if let replicated {
             transport.updatePeers(following: Self.redirected(replicated, namedPeers), seeds: seeds)
@@ -127,7 +129,7 @@ struct RunningParts {
             nodeID: configuration.nodeID, clusterName: configuration.clusterName,
             tickMilliseconds: configuration.tickMilliseconds, commandBytesMax: NodeOptions().commandBytesMax,
             startedNanoseconds: clock.monotonicNanoseconds(), clock: clusterClock, ending: ending,
-            storage: directory.storage)
+            storage: directory.storage, certificates: certificates, transport: transport)
         return MemoryCluster(node: node, store: store, readers: readers, facts: facts)
     }
 
@@ -144,6 +146,7 @@ struct RunningParts {
             Task { await housekeeping.run() }, Task { await webhooks.run() }, Task { await clockKeeper.run() },
             Task { await migrator.run() }, Task { await addressKeeper.run() },
         ]
+        tasks.append(Task { [certificates] in await certificates.run() })
         if let federation { tasks.append(Task { await federation.run() }) }
         if let backlog = makeBacklog(service, node, logger: logger) { tasks.append(Task { await backlog.run() }) }
         return tasks
@@ -187,15 +190,15 @@ struct RunningParts {
     }
 
     /// nil: there are no peers.
-    func makeFederation(_ service: MemoryCluster, _ node: RaftNode, logger: Logger) throws -> Federation? {
-        guard let options = configuration.federation else { return nil }
+    func makeFederation(_ service: MemoryCluster, _ node: RaftNode, logger: Logger) -> Federation? {
+        guard let options = configuration.federation, let tls = certificates.forFederation else { return nil }
         return Federation(
             options: options, service: service, store: store,
             leadsSince: {
                 let status = node.status
                 return status.role == .leader ? status.lastTermStart.rawValue : nil
             },
-            tls: try configuration.peerCertificates.context(), loops: clientLoops, clock: clusterClock,
+            tls: tls, loops: clientLoops, clock: clusterClock,
             logger: logger)
     }
 
@@ -211,7 +214,7 @@ struct RunningParts {
                 clockNanoseconds: { [clusterClock] in clusterClock.wallNanoseconds() },
                 archivesOnCollect: configuration.archivesOnCollect),
             peers: federation.map { PeerFacts(quorumWrites: $0.options.quorumWrites, health: $0.health) })
-        return MemoryAPI(operations)
+        return MemoryAPI(operations, browsers: configuration.browserRule)
     }
 
     /// After the node has stopped, and what runs in the background.

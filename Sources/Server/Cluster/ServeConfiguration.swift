@@ -1,4 +1,5 @@
 import Federation
+import HTTP
 import Raft
 import RaftTCP
 import StateMachine
@@ -21,6 +22,8 @@ public struct ServeConfiguration: Sendable {
     var translatedHost: String?
     /// nil: the HTTP listener speaks plain HTTP.
     public var security: ListenerSecurity?
+    var browserRule: BrowserRule
+    var transportOptions = TCPOptions()
     /// With this the node listens on a Unix socket instead of `host` and `port`.
     public var personal: PersonalListener?
     public var leaseReads = false
@@ -66,6 +69,8 @@ public struct ServeConfiguration: Sendable {
         host = flags.host
         port = flags.port
         security = try ListenerSecurity(flags)
+        browserRule = try flags.browserRule()
+        transportOptions.detours = try flags.parsedDetours()
         peersWereNamed = !flags.peers.isEmpty
         var founding = try Self.founding(flags, found)
         let own = founding.ownAddress

@@ -26,6 +26,14 @@ public struct ServeFlags: Sendable {
     public var tlsCertificate: String?
     public var tlsKey: String?
     public var mtlsAllowlist: String?
+    /// The directory with this node's authority, certificate and key, for both ports.
+    public var certificates: String?
+    public var plainCallers: ListenerSecurity.PlainCallers?
+    public var requiresClientCertificate = false
+    /// Names that browsers may use.
+    public var allowedHosts: [String] = []
+    /// `HOST:PORT=HOST:PORT`: where a peer is known, and where this node dials it instead.
+    public var detours: [String] = []
 
     public init(
         dataDirectory: String, host: String, port: Int, nodeID: UInt64? = nil, clusterName: String? = nil,
@@ -65,6 +73,7 @@ public struct ServeFlags: Sendable {
             throw Problem("--raft-port must be 0 to 65535 (got \(raftPort))")
         }
         _ = try ListenerSecurity(self)
+        _ = try browserRule()
     }
 
     /// The founders, ascending; nil when none is named.

@@ -30,14 +30,14 @@ struct WireNode {
     init(
         _ id: UInt64, cluster: [UInt8] = WireNode.cluster, incarnation: UInt64 = 0, isAdvertised: Bool = false,
         committed: Configuration = .none, peers: [UInt64: Int], port: Int = 0, runs: PeerRuns? = nil,
-        options: TCPOptions = WireNode.quickOptions
+        options: TCPOptions = WireNode.quickOptions, security: PeerSecurity? = nil
     ) async throws {
         var logger = Logger(label: "transport-test")
         logger.logLevel = .critical
         transport = TCPTransport(
             nodeID: NodeID(id), clusterID: cluster, incarnation: incarnation,
             advertised: isAdvertised ? PeerAddress(host: "127.0.0.1", port: 0) : nil, committed: committed,
-            peers: WireNode.addresses(peers), runs: runs,
+            peers: WireNode.addresses(peers), runs: runs, security: security,
             eventLoop: MultiThreadedEventLoopGroup.singleton.next(), options: options, logger: logger)
         let (messages, events) = (messages, events)
         self.port = try await transport.start(

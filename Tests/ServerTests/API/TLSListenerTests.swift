@@ -82,6 +82,17 @@ struct TLSListenerTests {
         }
     }
 
+    @Test(arguments: ListenerSecurity.PlainCallers.allCases, [false, true])
+    func `plain clients cannot be allowed where clients need a certificate`(
+        callers: ListenerSecurity.PlainCallers, byList: Bool
+    ) throws {
+        var flags = ServeFlags(dataDirectory: "d", host: "127.0.0.1", port: 0)
+        (flags.certificates, flags.plainCallers) = ("certs", callers)
+        if byList { flags.mtlsAllowlist = "list" } else { flags.requiresClientCertificate = true }
+        if callers == .nodes { return try flags.check() }
+        #expect(throws: ServeConfiguration.Problem.self) { try flags.check() }
+    }
+
     @Test(
         "the flags go together",
         arguments: [

@@ -23,7 +23,7 @@ struct EndpointTests {
             ("", "it is empty"), ("localhost", "the port is missing"), (":9077", "the host is missing"),
             ("localhost:", "the port must be a number"), ("localhost:0", "from 1 to 65535"),
             ("localhost:65536", "from 1 to 65535"), ("localhost:+80", "the port must be a number"),
-            ("localhost:9077/api", "must not carry a path"), ("https://localhost:9077", "https is not supported"),
+            ("localhost:9077/api", "must not carry a path"), ("https://localhost", "the port is missing"),
             ("ftp://localhost:1", "unknown scheme"), ("::1:9077", "needs brackets"),
             ("[::1]9077", "the port is missing"),
             ("[::1:9077", "the closing ']'"), ("me@host:1", "user name"), ("a b:1", "characters"),
@@ -36,6 +36,10 @@ struct EndpointTests {
     }
 
     @Test func `a list keeps its order and refuses repetition and emptiness`() throws {
+        let mixed = "a:1,http://b:2,https://c:3"
+        #expect(try Endpoint.list(parsing: mixed, trust: nil).map(\.trust) == [nil, nil, .system])
+        let own = ClientTrust.directory("d")
+        #expect(try Endpoint.list(parsing: mixed, trust: own).map(\.trust) == [own, nil, own])
         let list = try Endpoint.list(parsing: "a:1, b:2 ,http://c:3")
         #expect(list.map(\.description) == ["a:1", "b:2", "c:3"])
         #expect(throws: EndpointError.self) { try Endpoint.list(parsing: "a:1,http://a:1") }
