@@ -79,7 +79,7 @@ harness: build ## build mneme-jepsen, which breaks real clusters, and what it ne
 	scripts/swift build -c release --product ClockShim
 	@if [ "$$(id -u)" = 0 ]; then scripts/packages debian $(NAMESPACE_PACKAGES); fi
 
-chaos: harness ## hurt real clusters for five minutes, and check every promise; ARGUMENTS=--namespaces for root
+chaos: harness ## hurt real clusters for five minutes, and check every promise; ARGUMENTS=--tls, or --namespaces for root
 	@.build/release/mneme-jepsen chaos $(ARGUMENTS)
 
 matrix: harness ## every workload under every mix of faults: an hour; ARGUMENTS='--seconds 20' for less

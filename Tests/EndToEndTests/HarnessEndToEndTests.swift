@@ -5,7 +5,9 @@ import Testing
 
 /// The fault harness on real nodes, for a few seconds; `make chaos` takes longer.
 @Suite(.serialized) struct HarnessEndToEndTests {
-    private func run(_ workload: String, _ faults: [String], sabotage: Sabotage? = nil) async throws -> RunResult {
+    private func run(
+        _ workload: String, _ faults: [String], sabotage: Sabotage? = nil, usesTLS: Bool = false
+    ) async throws -> RunResult {
         let directory = try TemporaryDirectory(prefix: "mneme-harness")
         var options = RunOptions(
             workload: workload, faults: faults, seed: 7, directory: directory.path, executable: RealCluster.executable,
@@ -15,6 +17,7 @@ import Testing
         options.rate = 60
         options.clients = 6
         options.sabotage = sabotage
+        options.usesTLS = usesTLS
         let result = try await Run(options) { _ in }.run()
         let files = try FileManager.default.contentsOfDirectory(atPath: directory.path)
         #expect(files.contains("report.html") && files.contains("history.jsonl"))
@@ -23,9 +26,10 @@ import Testing
         return result
     }
 
-    @Test(.timeLimit(.minutes(3)))
-    func `three nodes, one killed and links cut: every promise holds, and the run proves it`() async throws {
-        let result = try await run("register", ["kill", "partition"])
+    @Test(.timeLimit(.minutes(3)), arguments: [false, true])
+    func `three nodes, one killed and links cut: every promise holds, and the run proves it`(usesTLS: Bool) async throws
+    {
+        let result = try await run("register", ["kill", "partition"], usesTLS: usesTLS)
         for judgement in result.judgements {
             let findings = judgement.violations + judgement.doubts
             #expect(judgement.result == .valid, "\(judgement.name): \(findings.map(\.text))")

@@ -27,6 +27,8 @@ struct CommonOptions: ParsableArguments {
     var smallDisks: Int?
     @Flag(help: "Cut the kernel's own network between namespaces instead of a proxy; needs root.")
     var namespaces = false
+    @Flag(help: "Nodes speak mutual TLS with each other, and TLS with clients.")
+    var tls = false
     @Flag(help: "Keep data and logs of the nodes also when nothing was found.")
     var keep = false
     @Flag(help: "The nodes are a test build (MNEME_MUTANTS=1), which the fault 'failpoint' needs.")
@@ -51,6 +53,7 @@ struct CommonOptions: ParsableArguments {
         options.modelDirectory = model
         options.otherExecutable = otherMneme
         options.usesNamespaces = namespaces
+        options.usesTLS = tls
         options.smallDisksDataMebibytes = smallDisks
         options.keepsData = keep
         options.isTestBuild = testBuild

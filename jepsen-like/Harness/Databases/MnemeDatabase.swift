@@ -35,6 +35,8 @@ public final class MnemeDatabase: Database {
         public var isTestBuild = false
         /// Nodes live in network namespaces instead of behind the proxy.
         public var namespaces: NetworkNamespaces?
+        /// Nodes and clients speak TLS.
+        public var usesTLS = false
         public var seed: UInt64 = 1
 
         public init(executable: String, directory: String) {
@@ -56,6 +58,7 @@ public final class MnemeDatabase: Database {
     let raftPorts: [Int]
     /// Where the others think they do.
     private let proxyPorts: [Int]
+    let tls: ClusterTLS?
     private let connections: [NodeConnection]
     /// Places whose directory says more than the command line: nodes that joined, or took the place of another.
     private let joined = Mutex<Set<Int>>([])
@@ -67,13 +70,16 @@ public final class MnemeDatabase: Database {
         let count = options.founders + options.joiners
         founderCount = options.founders
         nodes = (0..<count).map { NodeProcess(name: "n\($0 + 1)", logPath: "\(options.directory)/n\($0 + 1).log") }
+        var pairPorts: [Int] = []
         if options.namespaces == nil {
-            let ports = try operating { () throws(ToolError) in try LoopbackPorts.free(3 * count) }
+            let wanted = 3 * count + (options.usesTLS ? count * count : 0)
+            let ports = try operating { () throws(ToolError) in try LoopbackPorts.free(wanted) }
             httpPorts = Array(ports[..<count])
             raftPorts = Array(ports[count..<2 * count])
-            proxyPorts = Array(ports[(2 * count)...])
+            proxyPorts = Array(ports[2 * count..<3 * count])
+            pairPorts = Array(ports[(3 * count)...])
             let places = Dictionary(uniqueKeysWithValues: proxyPorts.enumerated().map { ($1, $0) })
-            proxy = FaultProxy(dialect: .mneme(places: places), seed: options.seed)
+            proxy = FaultProxy(dialect: options.usesTLS ? .tls : .mneme(places: places), seed: options.seed)
         } else {
             httpPorts = Array(repeating: 9077, count: count)
             raftPorts = Array(repeating: 9177, count: count)
@@ -81,8 +87,11 @@ public final class MnemeDatabase: Database {
             proxy = nil
         }
         let hosts = (0..<count).map { options.namespaces?.address(of: $0) ?? "127.0.0.1" }
-        connections = zip(hosts, httpPorts).map { NodeConnection(Endpoint(host: $0, port: $1)) }
+        let tls = options.usesTLS ? try ClusterTLS(in: options.directory, hosts: hosts, pairPorts: pairPorts) : nil
+        self.tls = tls
+        connections = zip(hosts, httpPorts).map { NodeConnection(Endpoint(host: $0, port: $1, trust: tls?.trust)) }
         if let proxy {
+            try await tls?.listen(proxy, raftPorts: raftPorts)
             for place in 0..<count {
                 try await proxy.listen(
                     for: place, port: proxyPorts[place], target: Endpoint(host: "127.0.0.1", port: raftPorts[place]))
@@ -120,7 +129,7 @@ public final class MnemeDatabase: Database {
     /// - Parameter replaced: id of the voter that leaves when this one votes.
     public func join(_ place: Int, replacing replaced: UInt64? = nil) async throws(HarnessError) {
         let through = (0..<nodes.count).filter { $0 != place && nodes[$0].isRunning }.map {
-            "http://\(endpoint(of: $0))"
+            endpoint(of: $0).url
         }
         var words = commonArguments(place)
         words += ["--join", through.joined(separator: ","), "--advertise", peerAddress(of: place)]
@@ -130,10 +139,11 @@ public final class MnemeDatabase: Database {
     }
 
     private func commonArguments(_ place: Int) -> [String] {
-        [
+        let secured: [String] = tls?.arguments(of: place, knownPorts: proxyPorts) ?? []
+        return [
             "serve", "--data-dir", dataDirectory(of: place), "--host", endpoint(of: place).host, "--port",
             "\(httpPorts[place])", "--raft-port", "\(raftPorts[place])", "--exit-with-parent",
-        ] + options.serveArguments
+        ] + secured + options.serveArguments
     }
 
     private func launch(

@@ -43,7 +43,7 @@ extension MnemeDatabase {
 
     /// `mneme recover`: the cluster takes in a new node in place of this one.
     func rebuild(_ place: Int) async throws(HarnessError) {
-        let others = nodes.indices.filter { $0 != place && nodes[$0].isRunning }.map { "http://\(endpoint(of: $0))" }
+        let others = nodes.indices.filter { $0 != place && nodes[$0].isRunning }.map { endpoint(of: $0).url }
         let id = await nodeIDs()[peerAddress(of: place)]
         var words = [
             options.executable, "recover", "--from-peers", others.joined(separator: ","), "--data-dir",
@@ -53,7 +53,7 @@ extension MnemeDatabase {
         if let place = options.serveArguments.firstIndex(of: "--segment-bytes") {
             words += options.serveArguments[place...place + 1]
         }
-        _ = try await SystemCommand.run(words)
+        _ = try await SystemCommand.run(words, environment: tls?.environment ?? [:])
         becameAnother(place)
     }
 

@@ -25,11 +25,13 @@ public struct StrangerNemesis: Nemesis {
         let directory = "\(bed.directory)/stranger-\(bed.uniqueNumber())"
         let stranger = NodeProcess(name: "the stranger", logPath: directory + ".log")
         let port = try operating { () throws(ToolError) in try LoopbackPorts.free(1)[0] }
-        let arguments: [String] = [
+        var arguments: [String] = [
             "serve", "--exit-with-parent", "--no-embeddings", "--data-dir", directory, "--segment-bytes", "9437184",
             "--cluster-id", mneme.clusterName, "--node-id", "\(id)", "--port", "\(port)", "--raft-port",
             "\(mneme.raftPorts[place])",
         ]
+        // With a certificate of the same authority, only the identity of the cluster tells the two apart.
+        if let tls = mneme.tls { arguments += tls.arguments(of: place, knownPorts: []) + ["--allow-plain", "clients"] }
         try await mneme.nodes[place].kill()
         try stranger.start(NodeProcess.Launch(executable: mneme.options.executable, arguments: arguments))
         let hasAdded = await Self.add("127.0.0.1:\(mneme.raftPorts[other])", throughPort: port)

@@ -1,6 +1,7 @@
 /// Stands between the nodes of a cluster and does to their messages what it is told to, for each direction of each pair.
 ///
-/// Every node is known to the others by an address of this proxy. Who dialled is read from the first bytes of a connection.
+/// Every node is known to the others by an address of this proxy. Who dialled is read from the first bytes of a connection,
+/// or known by its port where each pair has one.
 /// Owns: the listening sockets, the rules and the counters, on one event loop. Must never: touch what clients send.
 import Client
 import Foundation
@@ -22,7 +23,9 @@ public final class FaultProxy: Sendable {
     }
 
     /// Takes connections for the node at `place` and leads them to where it really listens.
-    public func listen(for place: Int, port: Int, target: Endpoint) async throws(HarnessError) {
+    /// - Parameter sender: the one node that dials this port, if it is for a pair.
+    public func listen(for place: Int, from sender: Int? = nil, port: Int, target: Endpoint) async throws(HarnessError)
+    {
         let core = core
         let channel: any Channel
         do {
@@ -32,7 +35,7 @@ public final class FaultProxy: Sendable {
                 .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
                 .childChannelInitializer { channel in
                     channel.eventLoop.makeCompletedFuture {
-                        let connection = ProxyConnection(core: core.value, to: place, target: target)
+                        let connection = ProxyConnection(core: core.value, from: sender, to: place, target: target)
                         try channel.pipeline.syncOperations.addHandler(connection)
                     }
                 }

@@ -8,6 +8,8 @@ public enum PeerDialect: Sendable {
     /// which is a port of the proxy. The map leads from ports to places. Ids would not do: a node that was replaced
     /// has a new one.
     case mneme(places: [Int: Int])
+    /// Records of TLS, passed on unread. They do not say who sent them, so every pair of nodes needs a port of its own.
+    case tls
     /// HTTP/1.1 whose head names the sender in `X-Server-From`; its bytes are passed on as they come. The map leads
     /// from member ids to places.
     case etcd(members: @Sendable (String) -> Int?)
@@ -23,6 +25,7 @@ public enum PeerDialect: Sendable {
     func identity(_ bytes: ByteBuffer) -> Identity {
         switch self {
         case .mneme(let places): Self.mnemeIdentity(bytes, places)
+        case .tls: .stranger
         case .etcd(let members): Self.etcdIdentity(bytes, members)
         }
     }
@@ -59,6 +62,9 @@ public enum PeerDialect: Sendable {
     func messageBytes(_ bytes: ByteBuffer) -> Int? {
         switch self {
         case .etcd: return bytes.readableBytes > 0 ? bytes.readableBytes : nil
+        case .tls:
+            guard let body = bytes.getInteger(at: bytes.readerIndex + 3, as: UInt16.self) else { return nil }
+            return bytes.readableBytes >= Int(body) + 5 ? Int(body) + 5 : nil
         case .mneme:
             guard let body = bytes.getInteger(at: bytes.readerIndex, endianness: .little, as: UInt32.self) else {
                 return nil
@@ -68,8 +74,21 @@ public enum PeerDialect: Sendable {
         }
     }
 
-    /// Whether single messages can be lost, doubled or moved without breaking the stream.
+    /// Whether single messages can be lost, doubled or moved.
     var hasMessages: Bool {
+        if case .etcd = self { return false }
+        return true
+    }
+
+    /// What a rule's "per mille" is counted against. A record of TLS that is lost, doubled or moved ends its connection,
+    /// so at the full rate a poor link would be no link at all.
+    var mille: Int {
+        if case .tls = self { return 10_000 }
+        return 1_000
+    }
+
+    /// Whether types and terms can be read from the messages.
+    var isReadable: Bool {
         if case .mneme = self { return true }
         return false
     }

@@ -13,6 +13,8 @@ final class ProxyConnection: ChannelInboundHandler {
     private let core: ProxyCore
     private let target: Endpoint
     private let to: Int
+    /// Who dialled, if the port tells.
+    private let sender: Int?
     /// The sender of a connection that did not name one.
     private static let nobody = -1
     private var link: Link?
@@ -31,7 +33,8 @@ final class ProxyConnection: ChannelInboundHandler {
     private var lastDeparture = NIODeadline.now()
     private var terms = WireWatch.Connection()
 
-    init(core: ProxyCore, to place: Int, target: Endpoint) {
+    init(core: ProxyCore, from sender: Int?, to place: Int, target: Endpoint) {
+        self.sender = sender
         self.core = core
         self.target = target
         to = place
@@ -108,7 +111,7 @@ final class ProxyConnection: ChannelInboundHandler {
 
     private func advance() {
         if link == nil {
-            switch core.dialect.identity(received) {
+            switch sender.map(PeerDialect.Identity.from) ?? core.dialect.identity(received) {
             case .unknownYet: return
             case .stranger:
                 // Other databases have connections without a sender, such as questions for a version; nobody cuts those.
@@ -163,12 +166,12 @@ final class ProxyConnection: ChannelInboundHandler {
     }
 
     private func pass(_ message: ByteBuffer, _ link: Link, _ rule: LinkRule) {
-        if core.dialect.hasMessages { core.wire.see(message, on: &terms) }
+        if core.dialect.isReadable { core.wire.see(message, on: &terms) }
         var counters = core.counters[link] ?? LinkCounters()
         defer { core.counters[link] = counters }
         // The first message says who dials; without it there is no connection to disturb.
-        let isHello = message.getInteger(at: message.readerIndex + 8, as: UInt8.self) == 0xF0
-        if rule.cut == .drop || isHalfOpen || !isHello && core.dice.chance(rule.lossPerMille, of: 1_000) {
+        let isHello = core.dialect.isReadable && message.getInteger(at: message.readerIndex + 8, as: UInt8.self) == 0xF0
+        if rule.cut == .drop || isHalfOpen || !isHello && core.dice.chance(rule.lossPerMille, of: core.dialect.mille) {
             counters.dropped += 1
             return
         }
@@ -176,15 +179,15 @@ final class ProxyConnection: ChannelInboundHandler {
         if core.dialect.hasMessages, !isHello {
             if core.dice.chance(rule.corruptedPerMille, of: 1_000) {
                 counters.corrupted += 1
-                let place = message.readerIndex + 8
+                let place = min(message.readerIndex + 8, message.writerIndex - 1)
                 message.setInteger((message.getInteger(at: place, as: UInt8.self) ?? 0) ^ 0x10, at: place)
             }
-            if overtaken == nil, core.dice.chance(rule.reorderedPerMille, of: 1_000) {
+            if overtaken == nil, core.dice.chance(rule.reorderedPerMille, of: core.dialect.mille) {
                 counters.reordered += 1
                 overtaken = message
                 return
             }
-            if core.dice.chance(rule.duplicatesPerMille, of: 1_000) {
+            if core.dice.chance(rule.duplicatesPerMille, of: core.dialect.mille) {
                 counters.duplicated += 1
                 send(message, rule, &counters)
             }

@@ -95,6 +95,9 @@ public struct Run: Sendable {
         mneme.founders = options.nodes
         mneme.seed = options.seed
         mneme.modelDirectory = options.modelDirectory
+        mneme.usesTLS = options.usesTLS
+        // The other stores of a mesh, and the proxy that reads their requests, speak plain HTTP.
+        if options.usesTLS, mesh != nil { mneme.serveArguments += ["--allow-plain", "clients"] }
         mneme.namespaces = namespaces
         mneme.mutant = options.mutant
         mneme.mutantPlaces = options.mutantPlaces

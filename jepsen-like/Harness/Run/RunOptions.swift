@@ -33,6 +33,8 @@ public struct RunOptions: Sendable {
     public var smallDisksDataMebibytes: Int?
     /// Network namespaces instead of the proxy.
     public var usesNamespaces = false
+    /// Nodes and clients speak TLS.
+    public var usesTLS = false
     /// etcd only: reads that may be stale, to see that they are found.
     public var readsAreSerializable = false
     /// Average time between the end of a fault and the next.
@@ -76,6 +78,7 @@ public struct RunOptions: Sendable {
         words += ["--clients", "\(clients)"]
         if let otherExecutable { words += ["--other-mneme", otherExecutable] }
         if database != .mneme { words += ["--database", database.rawValue] }
+        if usesTLS { words.append("--tls") }
         if usesNamespaces { words.append("--namespaces") }
         if let smallDisksDataMebibytes { words += ["--small-disks", "\(smallDisksDataMebibytes)"] }
         if let modelDirectory { words += ["--model", modelDirectory] }
@@ -91,6 +94,7 @@ public struct RunOptions: Sendable {
     }
 
     func problem() -> String? {
+        if usesTLS, database != .mneme { return "--tls is for Mneme only" }
         if !(1...9).contains(nodes) { return "--nodes must be 1 to 9 (got \(nodes))" }
         if !(1...86_400).contains(seconds) { return "--seconds must be 1 to 86400 (got \(seconds))" }
         if !(1...100_000).contains(rate) { return "--rate must be 1 to 100000 operations a second (got \(rate))" }
