@@ -7,12 +7,12 @@ import TLS
 import Testing
 
 @Suite(.timeLimit(.minutes(1))) final class PeerTLSTests {
-    private let directory: TemporaryDirectory
+    private let directory: ClusterTools.TemporaryDirectory
     private let ours: CertificateFolder
     private let foreign: CertificateFolder
 
     init() throws {
-        directory = try TemporaryDirectory(prefix: "mneme-peer-tls")
+        directory = try ClusterTools.TemporaryDirectory(prefix: "mneme-peer-tls")
         ours = CertificateFolder(path: directory.path + "/ours")
         foreign = CertificateFolder(path: directory.path + "/foreign")
         for folder in [ours, foreign] { try folder.create([.node(1), .node(2), .node(3)]) }
