@@ -58,6 +58,10 @@ extension HTTPResponse {
             || Self.earlyRefusals.contains { body.readableBytesView.starts(with: $0.utf8) }
     }
 
+    /// Other servers send that `Vary` too, and 404 is what they say to our paths. A node that has looked into its store
+    /// also tells at which index.
+    var isDoubtful: Bool { status == 404 && header("x-mneme-applied-index") == nil }
+
     var foreignText: String {
         body.readableBytesView.starts(with: "a plain HTTP request came to a port for TLS".utf8)
             ? "it speaks TLS only: use https://, and name its authority by --certs or MNEME_CERTS"
