@@ -249,7 +249,8 @@ public struct Run: Sendable {
         judgements += others
         judgements.append(schedule.judge(skippedCountsAsDone: options.sabotage == .skippedCountsAsDone))
         judgements.append(NodeLogs.judge(bed.database.nodes + (bed.mesh?.processes ?? [])))
-        if let proxy = bed.database.proxy {
+        // Under TLS the proxy has read nothing, and a verdict would claim that it had.
+        if let proxy = bed.database.proxy, !options.usesTLS {
             var wire = Judgement("wire")
             for violation in await proxy.violations() { wire.violated(violation) }
             judgements.append(wire)
