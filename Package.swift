@@ -56,7 +56,7 @@ let package = Package(
         .target(
             name: "RaftTCP",
             dependencies: [
-                "Raft", "RaftCore", "CChecksum", "Intake",
+                "Raft", "RaftCore", "CChecksum", "Intake", "TLS",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "Logging", package: "swift-log"),
@@ -119,7 +119,7 @@ let package = Package(
         .target(
             name: "ClusterTools",
             dependencies: [
-                "Client", "Descriptor", "Intake", "JSON",
+                "Client", "Descriptor", "Intake", "JSON", "TLS",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
             ]),
@@ -194,7 +194,7 @@ let package = Package(
             name: "mneme",
             dependencies: [
                 "Server", "ClusterTools", "Drills", "Measurements", "Import", "Client", "Intake", "Raft", "RaftCore",
-                "StateMachine", "Failpoint", "JSON", "MCPRelay", "MCPInstall",
+                "StateMachine", "Failpoint", "JSON", "MCPRelay", "MCPInstall", "TLS",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
             ],
@@ -249,7 +249,7 @@ let package = Package(
         .testTarget(
             name: "RaftTests",
             dependencies: [
-                "Raft", "RaftCore", "RaftTCP", "Simulator",
+                "Raft", "RaftCore", "RaftTCP", "Simulator", "TLS", "ClusterTools",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "Logging", package: "swift-log"),

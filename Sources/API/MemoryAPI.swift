@@ -9,9 +9,11 @@ public struct MemoryAPI: Sendable {
     private let rights: Access
     private let router: Router
     private let counters: RequestCounters
+    private let browsers: BrowserRule
 
     /// - Parameter rights: what a caller at this door may do at most.
-    public init(_ operations: MemoryOperations, rights: Access = .all) {
+    public init(_ operations: MemoryOperations, rights: Access = .all, browsers: BrowserRule = BrowserRule()) {
+        self.browsers = browsers
         self.operations = operations
         self.rights = rights
         // What a message needs depends on its tool, so there the operations alone check the rights.
@@ -38,7 +40,10 @@ public struct MemoryAPI: Sendable {
         let match = router.match(method: request.method, path: request.path)
         var caller = stranger(request)
         let proofs = Proofs(request)
-        if operations.isOpen(to: proofs) || request.path == "/api/v1/health" {
+        // A browser lends a page its address and its certificate, but no secret.
+        let pageRefusal = browsers.refusal(of: request).map { APIFailure.error(403, $0).response }
+        if let pageRefusal, proofs.secrets.isEmpty { return unrouted(pageRefusal) }
+        if pageRefusal == nil, operations.isOpen(to: proofs) || request.path == "/api/v1/health" {
             return await answer(request, match, caller)
         }
         // As in v0.6.3, the key is looked at first, so that an unknown path is 401 too.
@@ -49,7 +54,10 @@ public struct MemoryAPI: Sendable {
                 caller.consistency = .stale(ageMillisecondsMax: nil)
             }
         }
-        do { caller = try await operations.admit(caller, by: proofs, for: access) } catch { return APIResponse(error) }
+        do { caller = try await operations.admit(caller, by: proofs, for: access) } catch {
+            return unrouted(APIResponse(error))
+        }
+        if let pageRefusal, !caller.hasShownSecret { return unrouted(pageRefusal) }
         caller.ticket?.spend(bytes: request.body.count)
         let response = await answer(request, match, caller)
         caller.ticket?.spend(bytes: response.body.count)
@@ -81,6 +89,11 @@ public struct MemoryAPI: Sendable {
             counters.count(route: index, status: response.status, duration: ContinuousClock.now - start)
             return response
         }
+    }
+
+    private func unrouted(_ response: APIResponse) -> APIResponse {
+        counters.countUnrouted()
+        return response
     }
 
     /// The caller before anything is proven.

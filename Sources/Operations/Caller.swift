@@ -53,6 +53,7 @@ public struct Caller: Sendable {
 
     var permit: Permit? { if case .key(let permit) = identity { permit } else { nil } }
     var isKeyless: Bool { if case .keyless = identity { true } else { false } }
+    public var hasShownSecret: Bool { if case .shared = identity { true } else { permit?.key.proof == .secret } }
     /// nil: it may read all namespaces.
     var readable: NamespaceSet? { permit?.namespaces(for: .read) }
 

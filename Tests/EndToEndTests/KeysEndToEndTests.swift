@@ -62,6 +62,29 @@ extension Yard {
         }
     }
 
+    @Test func `a certificate has the rights of its name after a renewal, and those of its fingerprint before`()
+        async throws
+    {
+        try await Yard.run { yard in
+            try await yard.shell("mneme certs create --nodes 127.0.0.1; mneme certs create --clients planner")
+            let node = try yard.serve(1, "--certs mneme-certs/node-1 --require-client-cert")
+            try await yard.until("the node serves") { node.text.contains("ready") }
+            try await yard.shell(
+                """
+                mneme keys create --certs mneme-certs/node-1 --agent ada --may admin --certificate-name admin
+                export MNEME_CERTS=mneme-certs/client-admin
+                planner=mneme-certs/client-planner
+                fails 'invalid API key' mneme list --certs $planner
+                mneme keys create --agent ai:planner --may write --in ops --certificate $planner/tls.crt
+                mneme store --certs $planner -n ops -T t -c c
+                fails 'no right' mneme store --certs $planner -n hr -T t -c c
+                mneme certs renew client-admin client-planner
+                fails 'invalid API key' mneme list --certs $planner
+                mneme audit -n ops | grep ai:planner
+                """)
+        }
+    }
+
     @Test func `bad flags name their file, and signatures agree with openssl without a node`() async throws {
         try await Yard.run { yard in
             try await yard.shell(

@@ -9,7 +9,7 @@ public struct DoorOptions: Sendable {
     /// The IP addresses and certificate fingerprints of stores that may sync without a key.
     public var peerAddresses = Set<String>()
     public var peerFingerprints = Set<[UInt8]>()
-    /// Other machines reach the port, and no allowlist keeps them out.
+    /// Other machines reach the port, and need no certificate for it.
     public var isExposed = false
     /// Whether an IP address is one of this machine's.
     public var isOwnAddress: @Sendable (String) -> Bool = { $0 == "::1" || $0.hasPrefix("127.") }

@@ -40,7 +40,9 @@ extension DoorOptions {
 extension ServeConfiguration {
     var doorOptions: DoorOptions {
         var options = door
-        options.isExposed = personal == nil && !DoorOptions.isLoopback(host) && security?.allowlistFile == nil
+        options.isExposed =
+            personal == nil && !DoorOptions.isLoopback(host) && security?.allowlistFile == nil
+            && security?.requiresClientCertificate != true
         return options
     }
 

@@ -15,7 +15,9 @@ struct KeyLifeTests {
         await node.store(in: "ops", by: nil)
         #expect(node.service.submitted.allSatisfy { $0.credential == nil } && node.service.barriers.isEmpty)
         let root = KeyedNode.body("root", "admin:**")
-        for header in ["X-Forwarded-For", "Origin"] { await node.with(header, "x").expect(403, create, root, by: nil) }
+        for header in ["X-Forwarded-For", "Origin"] {
+            await node.with(header, "http://localhost").expect(403, create, root, by: nil)
+        }
         await node.expect(409, create, KeyedNode.body("a", "admin:ops/**"), by: nil)
         await node.expect(409, "PUT /cluster/v1/access", "{'required':true}", by: nil)
         node.source.address = "192.0.2.1"
@@ -187,6 +189,10 @@ struct KeyLifeTests {
         node.source.certificate = .init(fingerprint: SHA256Digest.of(Array("mneme_der".utf8)))
         await node.store(in: "a", by: nil)
         await node.store(401, in: "a", by: "wrong")
+        let page = node.with("Origin", "https://page.example")
+        await page.store(403, in: "a", by: nil)
+        await page.with("X-API-Key", "any").store(403, in: "a", by: nil)
+        await page.store(in: "a", by: "root")
         node.source.certificate = .init(fingerprint: [2], subject: "planner")
         await node.store(in: "b", by: nil)
         await node.store(403, in: "a", by: nil)
