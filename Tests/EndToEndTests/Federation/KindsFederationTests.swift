@@ -10,7 +10,14 @@ import Testing
     private func withPeer(_ body: (MemoryClient, FormerPeer) async throws -> Void) async throws {
         var options = Mesh.Options()
         (options.peers, options.timeoutMilliseconds) = (1, 5_000)
-        try await Mesh.run(options) { try await body($0.client, $0.peers[0]) }
+        try await Mesh.run(options) { mesh in
+            // A new peer is sent the whole store, and would hear twice of what is written meanwhile.
+            try await eventually("the first copy is over") {
+                let peers = try await mesh.client.status(of: 0).document["federation"]?["peers"]?.arrayValue
+                return peers?.first?["copying"]?.boolValue == false
+            }
+            try await body(mesh.client, mesh.peers[0])
+        }
     }
 
     /// What the peer hears of one request.

@@ -79,8 +79,10 @@ public struct PromiseJudge {
     ) throws {
         let after = try store.read { reader throws(StoreError) in try Sight(reader) }
         defer { before = after }
-        if try !isFirst(envelope, bytes, truth: truth) { return }
         let outcome = try OutcomeCodec.decode(bytes)
+        // A caller who is not let in neither uses up an idempotency key nor is told its outcome.
+        if case .refused(.notAdmitted, _) = outcome { return }
+        if try !isFirst(envelope, bytes, truth: truth) { return }
         switch envelope.command {
         case .touch(let command): look(atRecallOf: command.ids, after)
         case .collect where canTellTime: lookAtCollection(after, truth: truth)
