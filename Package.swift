@@ -45,6 +45,8 @@ let package = Package(
         .target(name: "Descriptor"),
         // Times and texts as people type and save them; for every surface and for files.
         .target(name: "Intake"),
+        // What agents sign of a memory; for the store and for clients.
+        .target(name: "Signing", dependencies: ["COpenSSL", "Intake", "JSON"]),
         .target(name: "RaftCore", path: "Sources/Raft/Core"),
         .target(
             name: "Raft",
@@ -54,7 +56,7 @@ let package = Package(
         .target(
             name: "RaftTCP",
             dependencies: [
-                "Raft", "RaftCore", "CChecksum", "Intake",
+                "Raft", "RaftCore", "CChecksum", "Intake", "TLS",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "Logging", package: "swift-log"),
@@ -64,7 +66,7 @@ let package = Package(
         .target(name: "VectorIndex", dependencies: ["CVectorKernels", "CChecksum"]),
         .target(
             name: "StateMachine",
-            dependencies: ["CSQLite", "CPageSums", "COpenSSL", "Intake", "JSON", "VectorIndex", "Failpoint"]),
+            dependencies: ["CSQLite", "CPageSums", "COpenSSL", "Intake", "JSON", "Signing", "VectorIndex", "Failpoint"]),
         // Texts to vectors, before the log.
         .target(name: "Embedding", dependencies: ["CTensorKernels", "COpenSSL", "JSON"]),
         // One HTTP connection, for clients and for nodes that speak to other stores.
@@ -117,7 +119,7 @@ let package = Package(
         .target(
             name: "ClusterTools",
             dependencies: [
-                "Client", "Descriptor", "Intake", "JSON",
+                "Client", "Descriptor", "Intake", "JSON", "TLS",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
             ]),
@@ -146,7 +148,7 @@ let package = Package(
         .target(
             name: "Harness",
             dependencies: [
-                "Client", "ClusterTools", "Drills", "JSON", "Judges", "Report", "ShimState", "PowerLoss",
+                "Client", "ClusterTools", "Drills", "JSON", "Judges", "Report", "ShimState", "PowerLoss", "Signing",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -192,7 +194,7 @@ let package = Package(
             name: "mneme",
             dependencies: [
                 "Server", "ClusterTools", "Drills", "Measurements", "Import", "Client", "Intake", "Raft", "RaftCore",
-                "StateMachine", "Failpoint", "JSON", "MCPRelay", "MCPInstall",
+                "StateMachine", "Failpoint", "JSON", "MCPRelay", "MCPInstall", "TLS",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
             ],
@@ -247,7 +249,7 @@ let package = Package(
         .testTarget(
             name: "RaftTests",
             dependencies: [
-                "Raft", "RaftCore", "RaftTCP", "Simulator",
+                "Raft", "RaftCore", "RaftTCP", "Simulator", "TLS", "ClusterTools",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "Logging", package: "swift-log"),

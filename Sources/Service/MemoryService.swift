@@ -105,6 +105,7 @@ public struct NodeStatus: Sendable {
     }
     /// nil for a service without a data directory.
     public var storage: StorageReport?
+    public var transport: TransportReport?
     /// This node's place in the cluster: a role of a member, `removed`, or `unknown` while it waits to be told.
     public var membership: String
     /// Everybody, this node included.
@@ -136,6 +137,8 @@ public protocol MemoryService: Sendable {
     func submit(_ envelope: CommandEnvelope, timeoutMilliseconds: Int) async throws(ServiceError) -> Committed
     /// Commands up to this level can be submitted: every member's build knows them.
     func featureLevel() -> UInt16
+    /// The keys as this node knows them, at least as new as any row that was read before.
+    func keyRing() -> KeyRing
     /// What this node's state was after each of the last entries.
     func recentDigests() -> [RecentDigests.Entry]
     /// Proposes recall bookkeeping without waiting; dropped when there is no leader or too much is queued.

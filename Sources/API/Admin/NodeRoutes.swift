@@ -6,8 +6,8 @@ import Operations
 
 enum NodeRoutes {
     static let all = [
-        Route("GET", "/cluster/v1/status", .open, status),
-        Route("GET", "/cluster/v1/metrics", .open, ownMetrics),
+        Route("GET", "/cluster/v1/status", .monitor, status),
+        Route("GET", "/cluster/v1/metrics", .monitor, ownMetrics),
         Route("GET", "/cluster/v1/digests", .admin, digests),
         Route("GET", "/cluster/v1/digests/{table}", .admin, rowDigests),
         Route("GET", "/cluster/v1/webhooks", .admin, webhooks, terms: .consistency),
@@ -18,16 +18,17 @@ enum NodeRoutes {
     private static func status(_ call: RouteCall) async throws -> APIResponse {
         let status = await call.operations.status(call.caller)
         let federation = await federationDocument(call)
+        let tls = status.transport?.document ?? .null
         let body: JSONValue = [
             "applied_index": .number(status.appliedIndex), "clock": document(status.clock),
             "cluster_id": .string(status.clusterID),
             "commit_index": .number(status.commitIndex), "digest": .string(status.digest),
-            "federation": federation,
+            "federation": federation, "keys": call.operations.doorStanding.json,
             "first_index": .number(status.firstIndex), "last_index": .number(status.lastIndex),
             "leader_id": .number(status.leaderID), "log_bytes": .number(status.logBytes),
             "membership": .string(status.membership), "node_id": .number(status.nodeID),
             "peers": .array(status.members.map(MembershipRoutes.document)), "role": .string(status.role),
-            "storage": storageDocument(status.storage),
+            "storage": storageDocument(status.storage), "tls": tls,
             "term": .number(status.term), "uptime_ms": .number(status.uptimeMilliseconds),
             "vectors": status.vectors.map(document) ?? .null,
         ]
@@ -92,6 +93,7 @@ enum NodeRoutes {
     static func metrics(after start: PrometheusText, _ call: RouteCall) async -> APIResponse {
         var text = start
         call.counters.write(to: &text)
+        call.operations.doorStanding.write(to: &text)
         write(await call.operations.peerViews(call.caller), to: &text)
         text.append(await call.operations.metricsText(call.caller))
         return APIResponse(

@@ -16,6 +16,11 @@ extension MemoryOperations {
     public func change(
         _ plan: MembershipPlan, waitMilliseconds: Int, _ caller: Caller
     ) async throws(OperationError) -> MembershipOutcome {
+        // A change of members is no command of the store, so apply does not judge its key.
+        do { try await confirm(caller) } catch {
+            guard case .service(.unavailable(let cause)) = error.reason else { throw error }
+            throw OperationError(.cluster(.unavailable("no majority answered, so nothing can be changed: \(cause)")))
+        }
         let (cluster, wait) = (try administered(by: caller), caller.milliseconds(atMost: waitMilliseconds))
         do { return try await cluster.change(plan, waitMilliseconds: wait) } catch {
             throw OperationError(.cluster(error))
@@ -26,6 +31,8 @@ extension MemoryOperations {
     public func transferLeadership(
         to target: UInt64?, waitMilliseconds: Int, _ caller: Caller
     ) async throws(OperationError) -> TransferOutcome {
+        // Only a key can have been revoked, and an open node that cannot apply still has to be able to hand over.
+        if caller.permit != nil { try await confirm(caller) }
         let (cluster, wait) = (try administered(by: caller), caller.milliseconds(atMost: waitMilliseconds))
         do { return try await cluster.transfer(to: target, waitMilliseconds: wait) } catch {
             throw OperationError(.cluster(error))
@@ -46,6 +53,7 @@ extension MemoryOperations {
         _ key: String, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(version: UInt64, value: [UInt8])> {
         try Self.checkRegister(key: key, valueBytes: 0)
+        if caller.readable != nil { try caller.require(.read, in: Permit.namespace(ofRegister: key)) }
         let found = try await query("register", caller, isBrief: true) { (reader, _) throws(StoreError) in
             try reader.register(key)
         }

@@ -5,10 +5,15 @@ extension MemoryOperations {
     public static let graphLimitDefault = 200
     private static let namesakesMax = 20
 
-    public func link(_ key: LinkKey, _ caller: Caller) async throws(OperationError) -> Stamped<Void> {
+    public func link(
+        _ key: LinkKey, signature: MemorySignature? = nil, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<Void> {
         try check(Validation.link(key))
         let now = now()
-        let committed = try await submit(.link(LinkCommand(key: key, at: now.text)), caller, at: now)
+        let link = LinkCommand(key: key, at: now.text)
+        if signature != nil { try await requireSignatures(caller) }
+        let command: Command = signature.map { .signedLink(SignedLinkCommand(link, signature: $0)) } ?? .link(link)
+        let committed = try await submit(command, caller, at: now)
         guard case .linked = committed.outcome else { throw refusal(committed) }
         return committed.with(())
     }
@@ -81,10 +86,10 @@ extension MemoryOperations {
         try check(Validation.namespace(namespace), of: "namespace")
         let aliases = given.compactMap { WrittenText.trimmed($0).nonEmpty }
         try check(Validation.aliases(aliases))
-        var metadata = metadata
+        var metadata = caller.vouched(.object(metadata)).objectValue ?? metadata
         metadata["kind"] = "entity"
         // Unlike a memory, an entity gets no anonymous author.
-        if let agent = WrittenText.trimmed(caller.claim ?? caller.name ?? "").nonEmpty {
+        if let agent = WrittenText.trimmed(caller.permit?.key.agentID ?? caller.claim ?? caller.name ?? "").nonEmpty {
             try check(Validation.agentID(agent), of: "agent_id")
             if metadata["agent_id"] == nil { metadata["agent_id"] = .string(agent) }
         }
@@ -104,7 +109,7 @@ extension MemoryOperations {
         guard let alias = WrittenText.trimmed(alias).nonEmpty else { throw .invalid("alias is required") }
         let namespace = namespace?.nonBlank
         try check(namespace.flatMap(Validation.namespace), of: "namespace")
-        return try await query("entity", caller, isBrief: true) { (reader, _) throws(StoreError) in
+        return try await query("entity", caller, isBrief: caller.readable == nil) { (reader, _) throws(StoreError) in
             try reader.entities(alias: alias, namespace: namespace, limit: Self.namesakesMax)
         }
     }

@@ -14,7 +14,9 @@ extension MemoryOperations {
             guard case .found(let memory) = found else { return (found, []) }
             return (found, try reader.links(of: memory.id, limit: linksMax))
         }
-        var found = try await query("lookup", caller, isBrief: true) { (reader, _) throws(StoreError) in
+        // A prefix may have to pass over any number of rows that the caller's key cannot read.
+        let isBrief = caller.readable == nil || FreshID.isWhole(id)
+        var found = try await query("lookup", caller, isBrief: isBrief) { (reader, _) throws(StoreError) in
             try look(reader, linksMax: Self.briefLinksMax)
         }
         if found.value.links.count == Self.briefLinksMax {
@@ -31,7 +33,8 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<Memory> {
         try check(Validation.id(id) ?? input.invalidity)
         let (target, now) = (try await target(id, caller), now())
-        let command = input.command(id: target.id, at: now.text, expectedVersion: expectedVersion)
+        let command = input.command(id: target.id, at: now.text, expectedVersion: expectedVersion, caller)
+        if input.signature != nil { try await requireSignatures(caller) }
         let texts = try await texts(after: command, caller)
         var terms = CommandTerms()
         if input.tier == .mid, let seconds = options.timeToLive.midSeconds {
@@ -126,7 +129,7 @@ extension MemoryOperations {
     private func lookup(_ id: String, _ caller: Caller) async throws(OperationError) -> MemoryLookup {
         try await barrier(.linearizable, caller)
         let looker = caller.detached.looking(from: caller.asAgent)
-        return try await read("lookup", looker, isBrief: true) { (reader) throws(StoreError) in
+        return try await read("lookup", looker, isBrief: caller.readable == nil) { (reader) throws(StoreError) in
             try reader.lookup(id)
         }.value
     }

@@ -1,4 +1,6 @@
 import Federation
+import HTTP
+import Operations
 import Raft
 import RaftTCP
 import StateMachine
@@ -21,6 +23,8 @@ public struct ServeConfiguration: Sendable {
     var translatedHost: String?
     /// nil: the HTTP listener speaks plain HTTP.
     public var security: ListenerSecurity?
+    var browserRule: BrowserRule
+    var transportOptions = TCPOptions()
     /// With this the node listens on a Unix socket instead of `host` and `port`.
     public var personal: PersonalListener?
     public var leaseReads = false
@@ -42,6 +46,7 @@ public struct ServeConfiguration: Sendable {
     public var federation: FederationOptions?
     /// What `https` peers are shown, and whom they are trusted by.
     public var peerCertificates = PeerCertificates()
+    public var door = DoorOptions()
 
     public var nodeID: UInt64 { founding.nodeID }
     public var clusterName: String { founding.clusterName }
@@ -66,6 +71,8 @@ public struct ServeConfiguration: Sendable {
         host = flags.host
         port = flags.port
         security = try ListenerSecurity(flags)
+        browserRule = try flags.browserRule()
+        transportOptions.detours = try flags.parsedDetours()
         peersWereNamed = !flags.peers.isEmpty
         var founding = try Self.founding(flags, found)
         let own = founding.ownAddress

@@ -94,6 +94,9 @@ public struct Run: Sendable {
         mneme.founders = options.nodes
         mneme.seed = options.seed
         mneme.modelDirectory = options.modelDirectory
+        mneme.usesTLS = options.usesTLS
+        // The other stores of a mesh, and the proxy that reads their requests, speak plain HTTP.
+        if options.usesTLS, mesh != nil { mneme.serveArguments += ["--allow-plain", "clients"] }
         mneme.namespaces = namespaces
         mneme.mutant = options.mutant
         mneme.mutantPlaces = options.mutantPlaces
@@ -245,7 +248,8 @@ public struct Run: Sendable {
         judgements += others
         judgements.append(schedule.judge(skippedCountsAsDone: options.sabotage == .skippedCountsAsDone))
         judgements.append(NodeLogs.judge(bed.database.nodes + (bed.mesh?.processes ?? [])))
-        if let proxy = bed.database.proxy {
+        // Under TLS the proxy has read nothing, and a verdict would claim that it had.
+        if let proxy = bed.database.proxy, !options.usesTLS {
             var wire = Judgement("wire")
             for violation in await proxy.violations() { wire.violated(violation) }
             judgements.append(wire)
