@@ -57,10 +57,14 @@ import Testing
                     directory.path + "/state", "--endpoints", "\(fixture.real.client.endpoints[0])",
                 ], outputPath: output)
             try await fixture.real.until("the row is there") { fixture.peer.titles == ["ours"] }
+            // The row arrives in the middle of a cycle, and the daemon speaks at its end.
+            try await fixture.real.until("the daemon says that the peer works again") {
+                try String(contentsOfFile: output, encoding: .utf8).contains("works again")
+            }
             child.send(SIGTERM)
             #expect(await child.exited(within: .seconds(10)) == .code(0))
             let text = try String(contentsOfFile: output, encoding: .utf8)
-            #expect(text.contains("\(fixture.peer.url): answered 500") && text.contains("works again"), "\(text)")
+            #expect(text.contains("\(fixture.peer.url): answered 500"), "\(text)")
             await hung.stop()
         }
         try directory.remove()
