@@ -295,22 +295,35 @@ void page_sums_truncate(struct page_sums *sums, int64_t size) {
     pthread_mutex_unlock(&sums->lock);
 }
 
+static int is_known(struct page_sums *sums, int count, int64_t offset) {
+    pthread_mutex_lock(&sums->lock);
+    uint32_t *known = word(sums, count, offset);
+    int has_sum = known && *known != 0;
+    pthread_mutex_unlock(&sums->lock);
+    return has_sum;
+}
+
 int mneme_page_sums_take(const char *path) {
-    enum { PAGE_BYTES_MAX = 65536, PAGE_SIZE_OFFSET = 16 };
+    enum { PAGE_BYTES_MIN = 512, PAGE_BYTES_MAX = 65536, PAGE_SIZE_OFFSET = 16 };
     int descriptor = open(path, O_RDONLY | O_CLOEXEC);
     if (descriptor < 0) return errno;
     struct page_sums *sums = page_sums_join(path);
     unsigned char *page = malloc(PAGE_BYTES_MAX), field[2] = {0};
-    int error = sums && page ? transfer(descriptor, field, sizeof field, PAGE_SIZE_OFFSET, 0) : ENOMEM;
+    off_t end = lseek(descriptor, 0, SEEK_END);
+    int error = end < 0 ? errno : sums && page ? 0 : ENOMEM;
+    if (!error && end >= PAGE_BYTES_MIN) error = transfer(descriptor, field, sizeof field, PAGE_SIZE_OFFSET, 0);
     // The field is big-endian, and 1 stands for the largest size (https://sqlite.org/fileformat.html).
     int page_bytes = field[1] == 1 ? PAGE_BYTES_MAX : field[0] << 8;
-    off_t end = lseek(descriptor, 0, SEEK_END);
-    if (!error && (page_bytes == 0 || end < 0)) error = EINVAL;
+    // What is no database is left to SQLite, which has the better words for it.
+    if (page_bytes < PAGE_BYTES_MIN) end = -1;
+    int has_learned = 0;
     for (off_t offset = 0; !error && offset + page_bytes <= end; offset += page_bytes) {
+        if (is_known(sums, page_bytes, offset)) continue;
         error = transfer(descriptor, page, (size_t)page_bytes, offset, 0);
         if (!error) page_sums_learn(sums, page, page_bytes, offset);
+        has_learned = 1;
     }
-    if (!error) error = page_sums_save(sums, 1);
+    if (!error && has_learned) error = page_sums_save(sums, 1);
     if (sums) page_sums_leave(sums);
     free(page);
     close(descriptor);

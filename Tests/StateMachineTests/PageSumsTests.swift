@@ -47,6 +47,19 @@ import Testing
         #expect(error?.description.contains("changed a page since it was written") == true)
     }
 
+    @Test func `one start guards again the pages whose sums were lost`() throws {
+        let test = try Self.written()
+        try FileManager.default.removeItem(atPath: Self.databasePath(test) + "-sums")
+        try test.reopen()
+        test.store.close()
+        try Self.damage(test, keepsTime: true)
+        let error = #expect(throws: StoreError.self) {
+            try test.reopen()
+            _ = try test.memory("m150")
+        }
+        #expect(error?.description.contains("changed a page since it was written") == true)
+    }
+
     @Test func `a turned bit is found in a snapshot that was installed and never read`() throws {
         let (source, target) = try (Self.written(), TestStore())
         try source.reopen()

@@ -13,7 +13,7 @@
 // 1. the sums are made durable before the sync of the database returns, and only after that may SQLite begin the
 //    write-ahead file anew;
 // 2. a file of sums that does not belong to the database as it lies there (other size or time of change, or a damaged
-//    file of sums) counts for nothing: pages are then taken as they are when they are first read. That is so after a
+//    file of sums) counts for nothing: pages are then taken as they are at the next start. That is so after a
 //    crash in the middle of a checkpoint, after a power cut, for copied directories, and when an older build has
 //    written.
 //
@@ -34,7 +34,7 @@ int mneme_page_sums_register(void);
 /// The number, from 1, of the last page that this thread found changed; 0 when there was none.
 long long mneme_page_sums_changed_page(void);
 
-/// Writes the sums of all pages of a database that came as a whole file. SQLite must not have it open, because closing a
+/// Writes the sums of all pages of a database that have none yet. SQLite must not have it open, because closing a
 /// descriptor drops the locks of the process. @return an errno, or 0.
 int mneme_page_sums_take(const char *path);
 

@@ -64,6 +64,8 @@ public final class MemoryStore: @unchecked Sendable {
         let number: UInt64
         if let current = try directory.current() {
             number = current
+            // Pages whose sums were lost would otherwise stay unguarded until somebody reads them.
+            try files.takePageSums(directory.databasePath(number))
         } else {
             number = try create(in: directory, options: options)
         }

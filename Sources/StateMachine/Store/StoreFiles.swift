@@ -10,7 +10,7 @@ public protocol StoreFiles: Sendable {
     var isSingleThreaded: Bool { get }
     /// What the file system of `path` still has for this user; nil when it does not tell.
     func freeBytes(_ path: String) -> UInt64?
-    /// Notes the sums of all pages of a closed database, where sums are kept.
+    /// Notes the sums that a closed database still lacks, where sums are kept.
     func takePageSums(_ path: String) throws(StoreError)
     /// Why the page sums of this database could not be written the last time; nil when they were, or none are kept.
     func pageSumsProblem(_ path: String) -> String?

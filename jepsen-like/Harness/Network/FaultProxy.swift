@@ -2,7 +2,8 @@
 /// pair.
 ///
 /// Every node is known to the others by an address of this proxy. Who dialled is read from the first bytes of a
-/// connection, or known by its port where each pair has one. The proxy runs on one event loop and leaves client traffic alone.
+/// connection, or known by its port where each pair has one. The proxy runs on one event loop and leaves client
+/// traffic alone.
 import Client
 import Foundation
 import NIOCore
