@@ -63,7 +63,7 @@ import Testing
             try yard.serve(2, join)
             _ = try await client(2, yard).store(note)
             #expect(try await client(1, yard).members().members.map(\.id) == [1, 7])
-            #expect(first.text.contains("node-1/tls.crt expires in 9 days"))
+            try await yard.until("a warning of the expiry") { first.text.contains("node-1/tls.crt expires in 9 days") }
 
             let bare = "--cacert mneme-certs/ca.crt https://\(yard.http(1))/metrics"
             #expect(try await curl(bare, yard).status != 0)

@@ -25,7 +25,7 @@ extension Yard {
         try await Yard.run { yard in
             let peers = (1...2).map { "--peer \($0)=\(yard.raft($0))" }.joined(separator: " ")
             let nodes = try (1...2).map { try yard.serve($0, "--node-id \($0) \(peers)") }
-            try await yard.store(through: 1)
+            for node in 1...2 { try await yard.store(through: node) }
             try await yard.shell(
                 """
                 mneme keys create --agent ada --may admin --gradually > admin.key

@@ -26,7 +26,9 @@ import Testing
                 acknowledged.append(try await real.store("before \(number)", through: number % 3))
             }
             try await join(3, real, through: 1)
-            #expect(try await real.client.status(of: 3).membership == "voter")
+            try await real.until("node 4 knows that it votes") {
+                try await real.client.status(of: 3).membership == "voter"
+            }
             for number in 0..<20 {
                 acknowledged.append(try await real.store("with four \(number)", through: number % 4))
             }
@@ -205,7 +207,7 @@ import Testing
             let moved = try await real.client.transferLeadership(
                 to: target, waitMilliseconds: 10_000, first: (leader + 2) % 3)
             #expect(moved.leaderID == target)
-            #expect(try await real.leader() == Int(target) - 1)
+            try await real.until("the named node leads") { try await real.leader() == Int(target) - 1 }
 
             for place in 0..<3 {
                 let unknown = await #expect(throws: ClientError.self) {

@@ -63,6 +63,14 @@ import Testing
             "LD_PRELOAD": library, DISK_SHIM_DATA_VARIABLE: home, DISK_SHIM_STATE_VARIABLE: state,
         ])
         try await node.client.writeLarge(0..<10)
+        // A spare that met the quota first would have writes refused before any of them waits.
+        try await Storage.until("the spares are made") {
+            let spares = try await node.client.storage()["parts"]?["spares"]
+            guard let bytes = spares?["bytes"]?.integerValue, let budget = spares?["budget_bytes"]?.integerValue else {
+                return false
+            }
+            return bytes >= budget
+        }
         var faults = disk_shim_faults()
         (faults.space_is_limited, faults.space_is_quota) = (1, 1)
         try #require(disk_shim_faults_write(state, &faults) == 0)
@@ -87,8 +95,9 @@ import Testing
         let node = try await start()
         defer { node.child.send(SIGKILL) }
         try await node.client.writeLarge(0..<10)
-        unlink(database + "-sums")
-        try #require(mkfifo(database + "-sums", 0o600) == 0)
+        // It takes one step, because a checkpoint under way would make a missing file anew.
+        try #require(mkfifo(directory.path + "/pipe", 0o600) == 0)
+        try #require(rename(directory.path + "/pipe", database + "-sums") == 0)
         let writer = Task { [client = MemoryClient(endpoints: node.client.endpoints)] in
             try await client.writeLarge(10..<30)
         }
@@ -127,6 +136,7 @@ import Testing
             try #require(await real.cluster.exited(leader, within: .seconds(30)) == .code(70))
             let log = try Storage.text(member.logPath)
             #expect(log.contains("page \(offset / 4_096 + 1) in \(path)"), "\(log)")
+            try await real.untilServing([away])
             try await real.until("the third node brings it up") {
                 try await real.client.status(of: away).appliedIndex > 30
             }

@@ -34,7 +34,12 @@ import Testing
             try disks[away].resize(mebibytes: 90)
             try await Storage.until("it is installed") { try await client.status(of: away).appliedIndex > 420 }
             try await client.expectLarge(390..<400, from: away)
-            for place in 0..<3 { #expect(try await client.storage(of: place)["problems"]?.arrayValue == []) }
+            // A node looks at its room once a second.
+            for place in 0..<3 {
+                try await Storage.until("node \(place + 1) has no problem left") {
+                    try await client.storage(of: place)["problems"]?.arrayValue == []
+                }
+            }
             #expect(real.cluster.deaths() == [])
         }
     }

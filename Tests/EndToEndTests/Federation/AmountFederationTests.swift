@@ -97,8 +97,9 @@ import Testing
             #expect(link.status == 201)
             try await mesh.client.remember("after")
             #expect(peer.memory(title: "after") != nil && peer.memory(id) == nil && peer.memory(theirs) != nil)
-            let log = try String(contentsOfFile: mesh.real.cluster.layout.members[0].logPath, encoding: .utf8)
-            #expect(log.contains("does not take linked \(id)"), "\(log)")
+            try await eventually("the log names the link") {
+                try Storage.text(mesh.real.cluster.layout.members[0].logPath).contains("does not take linked \(id)")
+            }
         }
     }
 

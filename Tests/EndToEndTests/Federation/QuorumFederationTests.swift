@@ -75,6 +75,12 @@ import Testing
         var options = Mesh.Options()
         (options.nodes, options.quorum, options.timeoutMilliseconds) = (3, quorum, Self.deadlineMilliseconds)
         try await Mesh.run(options) { mesh in
+            // The first writes of a cluster wait for its feature level, which is not the time that is measured here.
+            for place in 0..<3 {
+                try await eventually("the feature level has risen") {
+                    try await mesh.client.members(first: place).document["feature_level"]?.integerValue != 0
+                }
+            }
             let leader = try await mesh.real.leader()
             // Connections of their own: a request would wait for the one before it.
             let (first, second) = (MemoryClient(endpoints: mesh.client.endpoints), mesh.client)

@@ -73,9 +73,11 @@ import Testing
     {
         try await Self.withPeer(quorum: 1, catchUpSeconds: 1) { client, peer in
             try peer.setPeers([])
-            peer.inject(PeerFault(.hold(.milliseconds(200)), times: 1))
+            // Neither hears of the other until both have stored.
+            peer.inject(PeerFault(.error))
             let mine = try await client.remember("T", "mine")
             let theirs = try await peer.remember("T", "theirs")
+            peer.inject(nil)
             try await eventually("the contents agree", within: .seconds(20)) {
                 try await client.allMemories()[mine]?.content == "theirs"
             }

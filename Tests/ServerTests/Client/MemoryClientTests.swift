@@ -73,7 +73,10 @@ struct MemoryClientTests {
         let leaderless = try ScriptedNode { _ in .json(503, Self.noLeader) }
         let dead = try ScriptedNode.deadEndpoint()
         defer { leaderless.stop() }
-        let client = client([dead, leaderless.endpoint], callMilliseconds: 1000)
+        // With short pauses the last attempt has only 50 ms, and a late answer leaves the outcome unknown.
+        let client = MemoryClient(
+            endpoints: [dead, leaderless.endpoint],
+            options: ClientOptions(callTimeoutMilliseconds: 2_000, roundPauseMilliseconds: 1_000))
         let error = await #expect(throws: ClientError.self) {
             try await client.store(StoreRequest(title: "t", content: "c"))
         }
@@ -97,7 +100,7 @@ struct MemoryClientTests {
     @Test func `an unknown outcome is said in so many words, with the key`() async throws {
         let node = try ScriptedNode { _ in .json(503, #"{"error":"outcome unknown","outcome":"unknown"}"#) }
         defer { node.stop() }
-        let client = client([node.endpoint], callMilliseconds: 50)
+        let client = client([node.endpoint], callMilliseconds: 1000)
         let error = await #expect(throws: ClientError.self) {
             try await client.store(StoreRequest(title: "t", content: "c", idempotencyKey: "key-1"))
         }
