@@ -52,7 +52,7 @@ extension ApplyContext {
         }
         try keep(&rows.links, "links", need)
         try keep(&rows.aliases, "aliases") { (.write, $0.entityID) }
-        try keep(&rows.standards, "standards") { permit.may(.admin, in: $0.namespace) ? (.write, $0.memoryID) : nil }
+        try keep(&rows.standards, "standards") { permit.may(.admin, in: $0.namespace) ? (.admin, $0.memoryID) : nil }
         guard var moved = rest else { return }
         try keep(&moved.archivedLinks, "archived_links", need)
         try keep(&moved.linkHistory, "link_history", need)

@@ -98,9 +98,23 @@ extension ApplyContext {
         try visibleMemory(id: id).flatMap { objection(toWritingIn: $0.memory.namespace) }
     }
 
+    /// Any writer can give a memory the tag or the title of a standard, and as its author would own the namespace.
+    func refusal(ofAdopting memory: Memory) -> Outcome? {
+        guard admission.permit != nil else { return nil }
+        let isOwn = [asker, StandardRow.owner].contains { Authorship.isSame(memory.author, $0) }
+        let writer = memory.metadataObject[Authorship.writerKey]?.stringValue ?? asker
+        if isOwn, Authorship.isSame(writer, asker) { return nil }
+        return .denied(
+            reason: "memory \(memory.id), by somebody else, would become the standard: give an id, or delete it"
+        )
+    }
+
     private func objection(of permit: Permit, toSetting command: StandardCommand) throws(StoreError) -> String? {
         if let objection = permit.objection(to: .admin, in: command.namespace) { return objection }
-        if let id = command.memoryID { return try objection(toChanging: id) }
+        if let id = command.memoryID {
+            // Being a standard takes a memory out of the hands of those who write where it is.
+            return try visibleMemory(id: id).flatMap { permit.objection(to: .admin, in: $0.memory.namespace) }
+        }
         guard let id = try standard(of: spelled(command.namespace))?.memoryID, let held = try memory(id: id)?.memory,
             !permit.may(.write, in: held.namespace)
         else { return nil }

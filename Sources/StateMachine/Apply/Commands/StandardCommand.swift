@@ -75,10 +75,12 @@ extension ApplyContext {
             guard let found = try self.memory(id: id)?.memory else { return .refused(.memoryMissing, detail: id) }
             memory = found
         } else if let tagged = try taggedStandard(command) {
+            if let refusal = refusal(ofAdopting: tagged) { return refusal }
             memory = tagged
         } else {
             let placeholder = placeholder(command)
             let standing = try self.memory(namespace: placeholder.namespace, title: placeholder.title)?.memory
+            if let standing, let refusal = refusal(ofAdopting: standing) { return refusal }
             if let standing, let refusal = try refusal(ofMaking: standing, standardBy: command) { return refusal }
             let metadata = standing.map {
                 MetadataFields.keepingAgent(of: $0.metadata, in: placeholder.metadata)
