@@ -104,6 +104,7 @@ extension ApplyContext {
         _ row: inout PendingRow, by decider: String, _ command: DecideCommand, isTold: Bool = false
     ) throws(StoreError) -> Outcome {
         let (queued, asked) = try row.request()
+        if !isTold, let refusal = try refusal(ofWaiting: queued) { return refusal }
         terms.replacesRank = asked.replacesRank
         terms.setLives = asked.setLives.isEmpty ? [] : [command.freshID]
         let memoryID: String

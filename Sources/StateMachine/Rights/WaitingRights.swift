@@ -1,0 +1,34 @@
+/// An approval satisfies a policy, and makes up for no right. While a request waits, its key may be revoked, and its
+/// memory may be moved or become a standard.
+extension ApplyContext {
+    /// Any key of the requester will do, so that a request outlasts a rotation and the expiry of a short-lived key.
+    func refusal(ofWaiting request: GovernedCommand) throws(StoreError) -> Outcome? {
+        let permits = keys.permits.values.filter { $0.key.agentID.hasSameBytes(as: request.caller) }
+        guard !permits.isEmpty else { return nil }
+        let (written, replaced) = try effect(of: request.action)
+        let governed: [String] = try rows(
+            "SELECT namespace FROM standards WHERE standard_id = ?1", [.optional(replaced?.id)]
+        ) { $0.text(0) }
+        let asked = Timestamp.parse(request.at) ?? entryTime
+        for permit in permits where !permit.key.isRevoked && permit.key.endNanoseconds > asked {
+            let mayWrite = written.allSatisfy { permit.may(.write, in: $0) }
+            if mayWrite, governed.allSatisfy({ permit.may(.admin, in: $0) }) { return nil }
+        }
+        return .denied(
+            reason: "\(Permit.objectionPrefix)'\(request.caller)' asked for this, and has no right to it any more")
+    }
+
+    private func effect(of action: GovernedCommand.Action) throws(StoreError) -> ([String], replaced: Memory?) {
+        switch action {
+        case .store(let store): return ([store.namespace], try memory(alike: store.namespace, store.title)?.memory)
+        case .delete(let delete):
+            guard let target = try memory(id: delete.id)?.memory else { return ([], nil) }
+            return ([target.namespace], target)
+        case .promote(let promotion):
+            let (live, archived) = (try memory(id: promotion.id)?.memory, try archivedRow(promotion.id)?.memory)
+            guard let source = live ?? archived else { return ([], nil) }
+            guard let above = promotion.toNamespace else { return ([source.namespace], nil) }
+            return ([source.namespace, above], try memory(alike: above, source.title)?.memory)
+        }
+    }
+}
