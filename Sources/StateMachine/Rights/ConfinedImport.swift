@@ -12,7 +12,9 @@ extension ApplyContext {
     private func objection(of permit: Permit, toRow row: Memory) throws(StoreError) -> String? {
         if let objection = objection(toWritingIn: row.namespace) { return objection }
         let names: [String?] = [
-            MetadataFields(metadata: row.metadata).agentID, row.metadataObject[Authorship.writerKey]?.stringValue,
+            MetadataFields(metadata: row.metadata).agentID,
+            // Any value, null too, would take the place of the name that is stored.
+            row.metadataObject[Authorship.writerKey].map { $0.stringValue ?? $0.text },
         ]
         for case let name? in names where !permit.may(.admin, in: row.namespace) {
             if let objection = objection(toActingFor: name) { return objection }

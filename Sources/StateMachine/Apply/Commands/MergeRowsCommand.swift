@@ -76,6 +76,10 @@ extension ApplyContext {
         if let end = merged.expiresAt, !Timestamp.isLater(end, than: at) {
             return report.skip(memory, "its life ended at \(end)")
         }
+        if namesake == nil, admission.permit != nil {
+            // A new title is the importer's text as well.
+            merged.metadata = Authorship.metadata(of: merged, over: standing, by: caller)
+        }
         var same = try sealed(merged, over: standing)
         same.updatedAt = standing.updatedAt
         same.version = standing.version
