@@ -88,13 +88,15 @@ extension StoreReader {
         // v0.6.3 fails the whole query on a null score; here such a row only loses its recency.
         let statement = try database.statement(
             """
-            SELECT memories.row, \(StoreReader.textRank) AS text_rank, \(StoreReader.textRank)
+            SELECT memories.row, \(textRank) AS text_rank, \(textRank)
                 + \(StoreReader.weights) + \(StoreReader.tierBonus) + coalesce(\(StoreReader.recency), 0.0) AS score
             FROM memories_fts CROSS JOIN memories ON memories.row = memories_fts.rowid \(parts.whereClause)
             ORDER BY score DESC, memories.id LIMIT ?
             """)
         defer { statement.reset() }
         try statement.bind([.double(try julianDay(now))] + parts.arguments + [.integer(StoreReader.limit(limit))])
+        database.ownRank.weigh(among: try ownRows())
+        defer { database.ownRank.weigh(among: nil) }
         var ranked: [RecallCandidate] = []
         while try statement.step() {
             var candidate = RecallCandidate(row: statement.int64(0), score: statement.double(2))

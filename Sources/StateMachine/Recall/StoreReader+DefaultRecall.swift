@@ -137,9 +137,10 @@ extension StoreReader {
             """)
         defer { statement.reset() }
         try statement.bind(1, words.map(\.query).joined(separator: " OR "))
+        let length = try ownRows()?.averageLength
         return try database.rowTest.with({ view.directory.packed($0).map(filter.passes) ?? false }) {
             () throws(StoreError) in
-            try database.wordRank.with(words.map(\.ranked), cutter) {
+            try database.wordRank.with(words.map(\.ranked), cutter, averageLength: length) {
                 () throws(StoreError) in
                 var best = BestRows(countMax: wanted)
                 var left = max(wanted, Bounds.scored)
@@ -155,7 +156,8 @@ extension StoreReader {
     /// Ranks these rows in order, as long as the bound allows. A row without any of the words gets no rank.
     private func textRanks(_ words: [CountedTerm], of rows: [Int64]) throws(StoreError) -> [Int64: Double] {
         let statement = try database.statement("SELECT word_rank(memories_fts) FROM memories_fts WHERE rowid = ?1")
-        return try database.wordRank.with(words.map(\.ranked), cutter) { () throws(StoreError) in
+        let length = try ownRows()?.averageLength
+        return try database.wordRank.with(words.map(\.ranked), cutter, averageLength: length) { () throws(StoreError) in
             var ranks: [Int64: Double] = [:]
             for row in rows where ranks[row] == nil && database.wordRank.readingCost < Bounds.textBytes {
                 defer { statement.reset() }

@@ -11,7 +11,6 @@ struct RecallCandidate {
 }
 
 extension StoreReader {
-    static let textRank = "-(memories_fts.rank)"
     static let weights = """
         memories.priority * 0.5 + min(memories.access_count, 50) * 0.1 + memories.confidence * 2.0
         """
@@ -37,9 +36,11 @@ extension StoreReader {
             """
             SELECT memories.row
             FROM memories_fts CROSS JOIN memories ON memories.row = memories_fts.rowid \(parts.whereClause)
-            ORDER BY \(StoreReader.textRank) + \(StoreReader.weights) + \(StoreReader.recency) DESC, memories.id
+            ORDER BY \(textRank) + \(StoreReader.weights) + \(StoreReader.recency) DESC, memories.id
             LIMIT ?
             """)
+        database.ownRank.weigh(among: try ownRows())
+        defer { database.ownRank.weigh(among: nil) }
         return try rows(
             statement,
             parts.arguments + [.double(try julianDay(now)), .integer(StoreReader.limit(query.limit))])

@@ -17,10 +17,16 @@ extension StoreReader {
     /// Ids of rows of the namespace whose text shares words with `title`; expired rows included.
     public func similarTitles(title: String, namespace: String, limit: Int = 5) throws(StoreError) -> [String] {
         guard reaches(namespace) else { return [] }
-        let match = fullTextQuery(title, join: .any, isLoose: true)
         var own = QueryParts()
         own.require("memories.namespace = ?", .text(spelled(namespace)))
         own.requireVisible(from: Sight(position: position))
+        guard namespaces == nil else {
+            // Both ways through the text index depend on what other namespaces hold.
+            var shared: [Int64: Int] = [:]
+            try addOwnRows(to: &shared, title: title, in: spelled(namespace), among: own, limit: limit)
+            return try bestIDs(of: shared, limit: limit)
+        }
+        let match = fullTextQuery(title, join: .any, isLoose: true)
         return rowsEver <= StoreReader.exactRowsMax
             ? try bestByRank(match, among: own, limit: limit)
             : try bestOfRecent(match, title: title, in: spelled(namespace), among: own, limit: limit)
@@ -62,6 +68,10 @@ extension StoreReader {
         {
             try addOwnRows(to: &shared, title: title, in: namespace, among: own, limit: limit)
         }
+        return try bestIDs(of: shared, limit: limit)
+    }
+
+    private func bestIDs(of shared: [Int64: Int], limit: Int) throws(StoreError) -> [String] {
         let best = shared.sorted { ($0.value, $0.key) > ($1.value, $1.key) }.prefix(Int(StoreReader.limit(limit)))
         let name = try database.statement("SELECT id FROM memories WHERE row = ?1")
         var ids: [String] = []

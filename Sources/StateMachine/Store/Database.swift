@@ -19,6 +19,8 @@ final class Database {
     let rowTest = RowTest()
     /// What `word_rank` weighs.
     let wordRank = WordRank()
+    /// The rows among which `own_rank` weighs.
+    let ownRank = OwnRank()
     /// How the text index cuts its texts.
     let cutter = WordCutter()
     private var statements: [String: Statement] = [:]
@@ -67,7 +69,7 @@ final class Database {
         sqlite3_busy_timeout(handle, Self.busyMilliseconds)
         try setCheckpointsOnClose(false)
         guard rowTest.register(handle) == SQLITE_OK, wordRank.register(handle) == SQLITE_OK,
-            WordTokenizer.register(handle, cutter) == SQLITE_OK
+            ownRank.register(handle) == SQLITE_OK, WordTokenizer.register(handle, cutter) == SQLITE_OK
         else {
             throw Database.error(handle, doing: "configure \(path)")
         }

@@ -51,13 +51,15 @@ final class WordRank {
     }
 
     /// Statements that are stepped within `body` weigh `words`.
-    /// - Parameter cutter: of the index of words; nil for the former index.
+    /// - Parameters:
+    ///   - cutter: of the index of words; nil for the former index.
+    ///   - averageLength: nil takes that of all rows.
     func with<Result>(
-        _ words: [Word], _ cutter: WordCutter?, _ body: () throws(StoreError) -> Result
+        _ words: [Word], _ cutter: WordCutter?, averageLength: Double? = nil, _ body: () throws(StoreError) -> Result
     ) throws(StoreError) -> Result {
         self.words = words
         self.cutter = cutter
-        averageLength = nil
+        self.averageLength = averageLength
         counts = nil
         bytesRead = 0
         defer { self.words = [] }

@@ -1,0 +1,48 @@
+/// A key's answers are ranked among its own rows, because ranks among all would tell what the others hold.
+extension StoreReader {
+    private static let measuredRowsMax = 64
+
+    /// The SQL for a row's BM25. The query has to give `ownRows` to `database.ownRank`.
+    var textRank: String { namespaces == nil ? "-(memories_fts.rank)" : "own_rank(memories_fts)" }
+
+    /// - Returns: nil when all rows are within reach.
+    func ownRows() throws(StoreError) -> OwnRank.Rows? {
+        guard let namespaces else { return nil }
+        let directory = index.view().directory
+        let filter = RowFilter(namespaces, directory: directory)
+        let count = filter.namespaceRows(directory) ?? 0
+        // Each namespace gives its newest rows, as many as its share of all.
+        var (sample, passed) = ([Int64](), 0)
+        for number in filter.namespaces ?? [] {
+            let facts = directory.namespaces[Int(number) - 1]
+            passed += facts.rows
+            let wanted = passed * Self.measuredRowsMax / max(count, Self.measuredRowsMax)
+            var row = facts.last
+            while row != 0, sample.count < wanted, let packed = directory.packed(row) {
+                sample.append(row)
+                row = packed.previous
+            }
+        }
+        return OwnRank.Rows(
+            count: count, averageLength: try averageLength(of: sample),
+            contains: { directory.packed($0).map(filter.passes) ?? false })
+    }
+
+    /// FTS5 keeps the number of words in each column of a row as a varint, highest bits first.
+    private func averageLength(of sample: [Int64]) throws(StoreError) -> Double {
+        let statement = try database.statement("SELECT sz FROM memories_fts_docsize WHERE id = ?1")
+        var (words, found) = (0.0, 0.0)
+        for row in sample {
+            defer { statement.reset() }
+            try statement.bind(1, row)
+            guard try statement.step() else { continue }
+            found += 1
+            var size = 0
+            for byte in statement.blob(0) {
+                size = (size << 7) | Int(byte & 0x7F)
+                if byte < 0x80 { words += Double(exchange(&size, with: 0)) }
+            }
+        }
+        return max(1, words / max(1, found))
+    }
+}
