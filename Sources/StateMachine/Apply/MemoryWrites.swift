@@ -42,7 +42,8 @@ extension ApplyContext {
     }
 
     func insert(_ memory: Memory, as kind: ChangeKind = .stored) throws(StoreError) {
-        let memory = try sealed(memory, over: nil)
+        // The archive keeps a seal, which holds although its signer may have been revoked since.
+        let memory = try sealed(memory, over: kind == .restored ? memory : nil)
         let row = meta.nextRow
         meta.nextRow += 1
         let tagsText = TagsText.encode(memory.tags)

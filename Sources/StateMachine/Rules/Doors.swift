@@ -20,6 +20,7 @@ extension ApplyContext {
         case .restore(let restore):
             guard let memory = try archivedRow(restore.id)?.memory, try sees(memory) else { return .notFound }
             if let refusal = try keepersVerdict(.store, in: memory.namespace, target: nil).refusal { return refusal }
+            guard memory.attestedBy == nil else { return nil }
             return try objection(toUnsigned: memory, over: nil).map { .denied(reason: $0) }
         case .consolidate(let merge):
             if let missing = try refusal(ofMissing: merge.ids) { return missing }

@@ -1,0 +1,26 @@
+/// What was attested comes back from the archive as it went.
+import JSON
+import Testing
+
+@testable import HTTP
+@testable import Operations
+
+struct RestoredSealTests {
+    @Test func `a revoked signer's memory can be restored`() async throws {
+        let (node, secret) = (try await KeyedNode.closed(), [UInt8](repeating: 7, count: 32))
+        func signed(_ message: [UInt8]) throws -> String {
+            let signature = MemorySignature(signer: "root", bytes: try Ed25519.sign(message, with: secret))
+            return ",'signature':" + signature.json.text
+        }
+        let key = hexadecimal(try Ed25519.publicKey(of: secret))
+        await node.expect(201, "POST /api/v2/signers", "{'public_key':'\(key)'}", by: "root")
+        let signature = try signed(MemorySignature.message(title: "t", namespace: "n", content: "c", tags: []))
+        let id = await node.store(in: "n", signature, by: "root")
+        await node.expect(
+            201, "POST namespaces", "{'namespace':'n','governance':{'write':'any','attested':true}}", by: "root")
+        await node.expect(200, "DELETE /api/v2/signers/root", by: "root")
+        await node.expect(200, "POST archive", "{'ids':['\(id)']}", by: "root")
+        await node.expect(200, "POST archive/\(id)/restore", by: "root")
+        expectSame(await node.expect(200, "GET memories/\(id)", by: "root")["attested"]?.stringValue, "root")
+    }
+}
