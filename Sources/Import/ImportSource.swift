@@ -17,10 +17,13 @@ public protocol ImportSource {
 
 /// The tables in the order of import. Their raw values are the keys in the request.
 public enum ImportTable: String, Sendable, CaseIterable {
+    /// Signers come first, because a signature is checked when its row arrives.
+    case signers
     case memories, links, aliases, archived, pending, subscriptions
     case setLives = "set_lives"
     case archivedLinks = "archived_links"
     case linkHistory = "link_history"
+    case linkSignatures = "link_signatures"
     /// Policies come last, because they would judge the rows behind them.
     case standards
 }

@@ -95,6 +95,22 @@ enum TransferRoutes {
         }
     }
 
+    private static func addSignatures(of fields: BodyFields, to batch: inout ImportBatch) throws {
+        for row in try rows(fields, "signers", max: ImportBatch.memoriesMax) {
+            guard let key = [UInt8](hexadecimal: try row.requiredText("public_key"), count: Ed25519.keyBytes) else {
+                throw APIFailure.bad("public_key of a signer must be 64 hexadecimal digits")
+            }
+            try batch.addSigner(
+                row.requiredText("name"), publicKey: key, isRevoked: row.optionalBool("revoked") == true)
+        }
+        for row in try rows(fields, "link_signatures", max: ImportBatch.memoriesMax) {
+            guard let signature = try MemorySignature.sent(row.value("signature")) else {
+                throw row.missing("signature")
+            }
+            batch.add(signature, of: try row.linkKey())
+        }
+    }
+
     private static func body(_ call: RouteCall) throws -> BodyFields {
         let fields = try BodyFields(JSONBody.json(call.request, hint: "`mneme import FILE` takes files of any size"))
         if let version = try fields.optionalUnsigned("format_version"), version > Export.formatVersion {
@@ -124,6 +140,7 @@ enum TransferRoutes {
         }
         var batch = batch
         try addRest(of: fields, to: &batch)
+        try addSignatures(of: fields, to: &batch)
         let result = try await call.operations.importRows(batch, rule: rule, call.caller(fields))
         let done = result.value
         var body = JSONObject([

@@ -20,6 +20,8 @@ public struct ImportBatch: Sendable {
     public var errors: [String] = []
     fileprivate var rows = ImportCommand(at: "")
     fileprivate var rest = MovedRows()
+    fileprivate var signers: [SignerCommand] = []
+    fileprivate var signedLinks: [SignedLinkCommand] = []
     private let allowsAnySource: Bool
 
     /// - Parameter allowsAnySource: a database of v0.6.3 has sources that its own API refuses.
@@ -92,6 +94,19 @@ public struct ImportBatch: Sendable {
         rest.subscriptions.append(subscription)
     }
 
+    public mutating func addSigner(_ name: String, publicKey: [UInt8], isRevoked: Bool) {
+        let parts: [Substring] = name.split(separator: "~", maxSplits: 1, omittingEmptySubsequences: false)
+        let problems: [String] = parts.compactMap { Validation.agentID(String($0)) }
+        guard passes("signer \(Validation.shortened(name))", problems.first) else { return }
+        signers.append(SignerCommand(name: name, publicKey: publicKey))
+        if isRevoked { signers.append(SignerCommand(name: name, publicKey: nil)) }
+    }
+
+    public mutating func add(_ signature: MemorySignature, of key: LinkKey) {
+        guard passes("signature of link \(key.sourceID) -> \(key.targetID)", Validation.link(key)) else { return }
+        signedLinks.append(SignedLinkCommand(LinkCommand(key: key, at: ""), signature: signature))
+    }
+
     private mutating func passes(_ name: String, _ problems: String?...) -> Bool {
         guard let problem = problems.compactMap({ $0 }).first else { return true }
         errors.append("\(name): \(problem)")
@@ -116,7 +131,8 @@ extension MemoryOperations {
         try await pagedQuery("export", caller) { (reader, now) throws(StoreError) in
             let selection = try reader.selectLive(now: now.text)
             let cursors = reader.exportLists(
-                now: now.text, withSubscriptions: caller.rights.contains(.admin) && self.isTrusted(caller))
+                now: now.text, withSubscriptions: caller.rights.contains(.admin) && self.isTrusted(caller),
+                agent: caller.saidName ?? "")
             let memories = try selection.cursor.next(reader, PageLimits.loadedBytesMax)
             var export = Export(at: now.text, count: selection.count, memories: .loaded(memories.rows))
             var (isLoaded, bytesLeft) = (memories.rest == nil, PageLimits.loadedBytesMax)
@@ -142,8 +158,12 @@ extension MemoryOperations {
         rows.at = now.text
         if !batch.rest.requests.isEmpty { try caller.require(.approve) }
         let merge = MergeRowsCommand(rows: rows, rule: rule)
-        var command = Command.moveIn(MoveInCommand(merge, rest: batch.rest))
-        if batch.rest == MovedRows() {
+        let move = MoveInCommand(merge, rest: batch.rest)
+        var command = Command.moveIn(move)
+        if !batch.signers.isEmpty || !batch.signedLinks.isEmpty {
+            try await requireSignatures(caller)
+            command = .moveSigned(MoveSignedCommand(signers: batch.signers, rows: move, links: batch.signedLinks))
+        } else if batch.rest == MovedRows() {
             let keepsAll = try await hasLevel(FeatureLevel.changes, caller)
             command = keepsAll || caller.asAgent != nil ? .mergeRows(merge) : .importRows(rows)
         }

@@ -40,6 +40,7 @@ public enum Command: Hashable, Sendable {
     case key(KeyCommand)
     case signer(SignerCommand)
     case signedLink(SignedLinkCommand)
+    case moveSigned(MoveSignedCommand)
 
     func accept<Visitor: CommandVisitor>(_ visitor: inout Visitor) throws(Visitor.Failure) -> Visitor.Answer {
         switch self {
@@ -79,6 +80,7 @@ public enum Command: Hashable, Sendable {
         case .key(let body): try visitor.visit(body)
         case .signer(let body): try visitor.visit(body)
         case .signedLink(let body): try visitor.visit(body)
+        case .moveSigned(let body): try visitor.visit(body)
         }
     }
 
@@ -120,5 +122,6 @@ public enum Command: Hashable, Sendable {
         CommandDecoder(Command.key),
         CommandDecoder(Command.signer),
         CommandDecoder(Command.signedLink),
+        CommandDecoder(Command.moveSigned),
     ]
 }

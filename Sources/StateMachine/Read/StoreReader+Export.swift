@@ -71,8 +71,12 @@ private struct ExportSource: Sendable {
 
 extension StoreReader {
     /// The lists by their names in an export.
-    /// - Parameter withSubscriptions: they hold the keys with which deliveries are signed.
-    public func exportLists(now: String, withSubscriptions: Bool) -> [String: RowCursor<ExportedRow>] {
+    /// - Parameters:
+    ///   - withSubscriptions: they hold the keys with which deliveries are signed.
+    ///   - agent: gets its own signers, even if the list of agents is out of its reach.
+    public func exportLists(
+        now: String, withSubscriptions: Bool, agent: String = ""
+    ) -> [String: RowCursor<ExportedRow>] {
         let ends = ["source_id", "target_id"]
         func visible(_ source: ExportSource, _ ids: [String]) -> ExportSource {
             var source = source
@@ -99,6 +103,10 @@ extension StoreReader {
                 "expires_at > ? AND expires_at = (SELECT expires_at FROM memories WHERE \(QueryParts.hasID("memory_id")))",
                 .text(now))
             lists["set_lives"] = [lives]
+        }
+        if hasKeys {
+            lists["signers"] = [signerSource(for: agent)]
+            lists["link_signatures"] = [visible(linkSignatureSource, ends)]
         }
         standards.parts.require("standards.namespace", within: namespaces)
         lists["standards"] = [visible(standards, ["standard_id"])]
@@ -151,6 +159,33 @@ extension StoreReader {
             if case .delete(let delete) = command.action, let version = delete.expectedVersion {
                 object["is_version_current"] = .bool(try reader.memory(id: delete.id)?.version == version)
             }
+            return object
+        }
+        return source
+    }
+
+    private func signerSource(for agent: String) -> ExportSource {
+        var source = ExportSource(.signers)
+        source.columns = "name, lower(hex(public_key)), revoked"
+        if !reaches(AgentRow.namespace) {
+            source.parts.require(
+                "(name = ? OR (name >= ? AND name < ?))", .text(agent), .text(agent + "~"), .text(agent + "\u{7F}"))
+        }
+        source.form = { (statement, _) throws(StoreError) in
+            var object = Self.texts(["name": statement.text(0), "public_key": statement.text(1)])
+            object["revoked"] = .bool(statement.int64(2) != 0)
+            return object
+        }
+        return source
+    }
+
+    private var linkSignatureSource: ExportSource {
+        var source = ExportSource(.linkSignatures)
+        source.form = { (statement, _) throws(StoreError) in
+            var object = Self.texts([
+                "source_id": statement.text(0), "target_id": statement.text(1), "relation": statement.text(2),
+            ])
+            object["signature"] = MemorySignature(signer: statement.text(3), bytes: statement.blob(4)).json
             return object
         }
         return source

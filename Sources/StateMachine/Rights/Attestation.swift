@@ -150,7 +150,7 @@ extension ApplyContext {
         return try problem(with: signature, of: memory.signedMessage)
     }
 
-    private func problem(with signature: MemorySignature, of message: [UInt8]) throws(StoreError) -> String? {
+    func problem(with signature: MemorySignature, of message: [UInt8]) throws(StoreError) -> String? {
         guard let signer = try Signer.named(signature.signer, in: database), !signer.isRevoked else {
             return "no key '\(signature.signer)' is registered, or it is revoked"
         }

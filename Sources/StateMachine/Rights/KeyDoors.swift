@@ -79,7 +79,7 @@ extension ApplyContext {
             return everywhere(.admin)
         // These ask about each row that they reach.
         case .store, .storeBatch, .update, .delete, .governed, .decide, .archive, .restore, .consolidate, .mergeRows,
-            .moveIn, .unsubscribe:
+            .moveIn, .moveSigned, .unsubscribe:
             return nil
         // No request says this: a node adds it to a write that was allowed.
         case .setVectors: return nil

@@ -40,7 +40,7 @@ extension ApplyContext {
         case .clearStandard(let clear): return try verdict(onPolicyOf: spelled(clear.namespace), by: asker).refusal
         case .decide(let decision): return try refusal(of: decision)
         // These ask row by row, or can wait for approval, and call the same verdicts themselves.
-        case .store, .storeBatch, .governed, .forget, .purge, .mergeRows, .moveIn: return nil
+        case .store, .storeBatch, .governed, .forget, .purge, .mergeRows, .moveIn, .moveSigned: return nil
         // Another store has judged what it pushes, and nobody proposes the former import at this level.
         case .push, .importRows: return nil
         // These reach no memory of a caller's choice.

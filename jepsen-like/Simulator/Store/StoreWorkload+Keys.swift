@@ -18,7 +18,15 @@ extension StoreWorkload {
         case 7:
             let key = linkKey()
             let message = MemorySignature.message(source: key.sourceID, target: key.targetID, relation: key.relation)
-            return .signedLink(SignedLinkCommand(LinkCommand(key: key, at: time()), signature: signature(of: message)))
+            let link = SignedLinkCommand(LinkCommand(key: key, at: time()), signature: signature(of: message))
+            guard sequence % 3 == 0 else { return .signedLink(link) }
+            let publicKey = Self.computed { try Ed25519.publicKey(of: Self.signingKey) }
+            let at = link.link.at
+            let rows = ImportCommand(links: [ImportedLink(key: key, createdAt: at, validFrom: at)], at: at)
+            return .moveSigned(
+                MoveSignedCommand(
+                    signers: [SignerCommand(name: signer, publicKey: publicKey)],
+                    rows: MoveInCommand(MergeRowsCommand(rows: rows, rule: .newer), rest: MovedRows()), links: [link]))
         default:
             let publicKey = Self.computed { try Ed25519.publicKey(of: Self.signingKey) }
             return .signer(SignerCommand(name: signer, publicKey: random.next(below: 6) == 0 ? nil : publicKey))
