@@ -133,6 +133,12 @@ public final class MemoryOperations: Sendable {
             throw failure(error, during: "write")
         }
         if case .refused(.notAdmitted, _) = committed.outcome { throw notAdmitted() }
+        switch committed.outcome {
+        case .updated(let memory), .versionConflict(let memory):
+            // Kept outcomes go by the agent, so this one may have been meant for a wider key of it.
+            if caller.readable?.contains(memory.namespace) == false { throw .notFound(at: committed.stamp) }
+        default: break
+        }
         if !mayMissQuorum, let quorum = committed.quorum, let reason = quorum.missReason {
             throw OperationError(.quorumNotMet(quorum, reason: reason), at: committed.stamp)
         }
