@@ -67,13 +67,14 @@ extension Caller {
 
 extension OperationError {
     /// Once a step has been made, no error may say that nothing was written.
-    fileprivate func after(removing count: Int) -> OperationError {
+    func after(removing count: Int) -> OperationError {
         guard count > 0 else { return self }
         let done = "stopped after \(count) memories were removed"
         switch reason {
         case .service(.unavailable(let cause)), .service(.overloaded(let cause)), .service(.outcomeUnknown(let cause)):
             return OperationError(.service(.outcomeUnknown(reason: "\(done); repeat it for the rest (\(cause))")))
         case .denied(let cause): return OperationError(.denied("\(cause); \(done)"), at: stamp)
+        case .notAdmitted: return OperationError(.denied("\(Self.notAdmittedText); \(done)"), at: stamp)
         default: return self
         }
     }

@@ -1,0 +1,12 @@
+/// A key may be revoked between two steps of a removal.
+import Testing
+
+@testable import Operations
+
+struct RevokedRemovalTests {
+    @Test func `the refusal says what was removed before it`() {
+        let refusal = OperationError(.notAdmitted)
+        #expect("\(refusal.after(removing: 6).reason)".contains("stopped after 6 memories"))
+        #expect("\(refusal.after(removing: 0).reason)" == "\(refusal.reason)")
+    }
+}
