@@ -12,7 +12,9 @@ extension ApplyContext {
     private func objection(of permit: Permit, toRow row: Memory) throws(StoreError) -> String? {
         if let objection = objection(toWritingIn: row.namespace) { return objection }
         let names: [String?] = [
-            MetadataFields(metadata: row.metadata).agentID, row.metadataObject[Authorship.writerKey]?.stringValue,
+            MetadataFields(metadata: row.metadata).agentID,
+            // Any value, null too, would take the place of the name that is stored.
+            row.metadataObject[Authorship.writerKey].map { $0.stringValue ?? $0.text },
         ]
         for case let name? in names where !permit.may(.admin, in: row.namespace) {
             if let objection = objection(toActingFor: name) { return objection }
@@ -52,7 +54,7 @@ extension ApplyContext {
         }
         try keep(&rows.links, "links", need)
         try keep(&rows.aliases, "aliases") { (.write, $0.entityID) }
-        try keep(&rows.standards, "standards") { permit.may(.admin, in: $0.namespace) ? (.write, $0.memoryID) : nil }
+        try keep(&rows.standards, "standards") { permit.may(.admin, in: $0.namespace) ? (.admin, $0.memoryID) : nil }
         guard var moved = rest else { return }
         try keep(&moved.archivedLinks, "archived_links", need)
         try keep(&moved.linkHistory, "link_history", need)
