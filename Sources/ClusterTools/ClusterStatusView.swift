@@ -37,7 +37,7 @@ public struct ClusterStatusView: Sendable {
                     report.leaderID.map { "\($0)" } ?? "-", "\(report.commitIndex)", "\(report.appliedIndex)",
                     String(report.digest.prefix(8)), "\(lag)", ClusterStatusView.bytes(report.logBytes), "reachable",
                 ])
-            case .unreachable(let reason):
+            case .unreachable(let reason), .closed(let reason):
                 table.add([endpoint.description, "-", "-", "-", "-", "-", "-", "-", "-", "-", "-", reason])
             }
         }
@@ -116,7 +116,7 @@ public struct ClusterStatusView: Sendable {
             switch sight {
             case .reachable(let report):
                 ["endpoint": .string(endpoint.description), "reachable": true, "status": report.document]
-            case .unreachable(let reason):
+            case .unreachable(let reason), .closed(let reason):
                 ["endpoint": .string(endpoint.description), "reachable": false, "reason": .string(reason)]
             }
         }

@@ -76,10 +76,13 @@ public struct ClusterUp: Sendable {
             until: { sights in
                 let up = sights.count { $0.report != nil }
                 console.progress("\(up) of \(sights.count) nodes answer, waiting for a leader …")
-                return ClusterWatcher.isWhole(sights)
+                // Starting the nodes needs no key, although asking who leads them does.
+                return ClusterWatcher.isWhole(sights) || sights.allSatisfy(\.isClosed)
             })
         if let leader = ClusterWatcher.leader(sights), let report = sights[leader].report {
             console.step("node \(report.nodeID) leads (term \(report.term))")
+        } else {
+            console.step("all nodes answer; clients need a key in \(ClientOptions.keyVariable)")
         }
     }
 

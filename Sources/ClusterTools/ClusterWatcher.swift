@@ -20,6 +20,10 @@ public struct ClusterWatcher: Sendable {
     public enum Sight: Sendable {
         case reachable(NodeReport)
         case unreachable(String)
+        /// The node runs, but does not show its status to this caller.
+        case closed(String)
+
+        var isClosed: Bool { if case .closed = self { true } else { false } }
 
         public var report: NodeReport? {
             if case .reachable(let report) = self { return report }
@@ -43,6 +47,9 @@ public struct ClusterWatcher: Sendable {
         do throws(ClientError) {
             return .reachable(try await client.status(of: index))
         } catch {
+            if case .refused(_, let status, let message) = error, [401, 403, 429].contains(status) {
+                return .closed(message)
+            }
             return .unreachable(ClusterWatcher.reason(error))
         }
     }
@@ -87,7 +94,7 @@ public struct ClusterWatcher: Sendable {
             switch sight {
             case .reachable(let report):
                 "\(endpoint) \(report.role) term \(report.term) applied \(report.appliedIndex)/\(report.commitIndex)"
-            case .unreachable(let reason): "\(endpoint) \(reason)"
+            case .unreachable(let reason), .closed(let reason): "\(endpoint) \(reason)"
             }
         }.joined(separator: "; ")
     }

@@ -62,6 +62,22 @@ extension Yard {
         }
     }
 
+    @Test func `cluster up starts a closed cluster again without a key`() async throws {
+        try await Yard.run { yard in
+            let offsets = [0, 1, 2, 100, 101, 102]
+            let free = try LoopbackPorts.free(20).first { port in offsets.allSatisfy { LoopbackPorts.isFree(port + $0) }
+            }
+            let base = try #require(free)
+            for command in ["keys create --agent ada --may admin > admin.key", "keys list"] {
+                let up = try yard.mneme("cluster up --base-port \(base)", before: "export MNEME_EMBEDDINGS=off; exec")
+                try await yard.until("the cluster is up") { up.text.contains("Ctrl-C stops") }
+                try await yard.shell("mneme \(command) --endpoints 127.0.0.1:\(base)")
+                up.child.send(SIGTERM)
+                _ = await up.ended()
+            }
+        }
+    }
+
     @Test func `a certificate has the rights of its name after a renewal, and those of its fingerprint before`()
         async throws
     {
