@@ -12,11 +12,12 @@ struct KeysCommand: AsyncParsableCommand {
             export MNEME_API_KEY=$(mneme keys create --agent ada --may admin)
             mneme keys create --agent ai:planner --may write --in 'ops/**' --also 'read:shared/**'
 
-            The first key is an administrator's, is made on a node's machine, and closes the cluster.
+            The first key is made on a node's machine, and closes the cluster. Unless it is an administrator's
+            secret, one is made with it and saved in ~/.config/mneme.
             """,
         subcommands: [Create.self, List.self, Rotate.self, Revoke.self, Require.self, WhoAmI.self])
 
-    fileprivate static let path = "/cluster/v1/keys"
+    static let path = "/cluster/v1/keys"
 
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Make a key, and print its secret once.")
@@ -57,7 +58,11 @@ struct KeysCommand: AsyncParsableCommand {
             body["requests_per_second"] = requestsPerSecond.map { .integer(Int64($0)) }
             body["bytes_per_second"] = bytesPerSecond.map { .integer(Int64($0)) }
             body["waiting_requests"] = waitingRequests.map { .integer(Int64($0)) }
-            try await proof.make(at: KeysCommand.path, body, client)
+            do { try await proof.make(at: KeysCommand.path, body, client) } catch let error as ClientError {
+                guard case .refused(_, 409, let text) = error, text == KeyCommand.firstKeyText else { throw error }
+                try await FirstAdministrator.make(isGradual: gradually, client)
+                try await proof.make(at: KeysCommand.path, body, client)
+            }
         }
     }
 
@@ -193,7 +198,7 @@ struct ProofArguments: ParsableArguments {
 
     /// The first key, and the rotation of one's own, shut out the retry of their own request when its answer was lost.
     /// Dropping the secret then would lock the administrator out.
-    private static func recovered(
+    static func recovered(
         _ secret: String?, after error: ClientError, _ client: ClientArguments
     ) async throws -> JSONValue {
         guard let secret else { throw error }

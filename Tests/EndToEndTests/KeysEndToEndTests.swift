@@ -12,6 +12,7 @@ extension Yard {
             mneme() { '\(RealCluster.executable)' "$@"; }
             fails() { words=$1; shift; if "$@" > said 2>&1; then return 1; fi; cat said; grep -q -- "$words" said; }
             export MNEME_ENDPOINTS=\(http(1)) MNEME_API_KEY=$(cat admin.key 2> /dev/null)
+            export XDG_CONFIG_HOME="$PWD/config"
             set -ex
 
             """
@@ -97,6 +98,26 @@ extension Yard {
                 mneme certs renew client-admin client-planner
                 fails 'invalid API key' mneme list --certs $planner
                 mneme audit -n ops | grep ai:planner
+                """)
+        }
+    }
+
+    @Test(arguments: ["--may write --in ops/**", "--may admin --certificate-name mistyped"])
+    func `no first key locks its maker out`(words: String) async throws {
+        try await Yard.run { yard in
+            try yard.serve(1)
+            try await yard.store(through: 1)
+            try await yard.shell(
+                """
+                fails 'is no role' mneme keys create --agent ai:planner --may wirte
+                : > file
+                (XDG_CONFIG_HOME="$PWD/file"; fails 'No key was made' mneme keys create --agent a \(words))
+                mneme keys list | grep 'mode: open'
+                mneme keys create --agent ai:planner \(words) > printed 2> advice
+                if grep -F "$(cat config/mneme/admin-*.key)" printed advice; then exit 1; fi
+                fails 'invalid API key' mneme list
+                eval "$(grep export advice)"
+                mneme keys list | grep 'ai:planner.*valid'
                 """)
         }
     }

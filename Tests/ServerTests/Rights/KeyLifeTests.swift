@@ -19,6 +19,7 @@ struct KeyLifeTests {
             await node.with(header, "http://localhost").expect(403, create, root, by: nil)
         }
         await node.expect(409, create, KeyedNode.body("a", "admin:ops/**"), by: nil)
+        await node.expect(409, create, KeyedNode.body("a", "admin:**", ",'certificate_name':'a'"), by: nil)
         await node.expect(409, "PUT /cluster/v1/access", "{'required':true}", by: nil)
         node.source.address = "192.0.2.1"
         await node.expect(403, create, root, by: nil)

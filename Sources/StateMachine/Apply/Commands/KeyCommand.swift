@@ -4,6 +4,9 @@ public enum KeyCommand: CommandDefinition {
     static let featureLevel = FeatureLevel.keys
     /// Keys that have ended count too, until the oldest of them has to make room.
     static let keysMax = 10_000
+    /// `mneme keys create` knows this refusal by its text, and then makes such a key first.
+    public static let firstKeyText =
+        "the first key has to be a secret that can make others: mneme keys create --agent NAME --may admin"
 
     /// The first key closes the cluster, unless it comes gradually.
     case create(AccessKey, isGradual: Bool)
@@ -56,9 +59,9 @@ extension ApplyContext {
         guard mayChangeTrust else { return .refused(.notAdmitted, detail: "") }
         switch command {
         case .create(let key, let isGradual):
-            if keys.mode == .open, !key.administersCluster, !isShared {
-                return conflict(
-                    "the first key has to be one that can make others: mneme keys create --agent NAME --may admin")
+            // A mistyped name of a certificate, or a port without TLS, would leave nobody who can get in.
+            if keys.mode == .open, !key.administersCluster || key.proof != .secret, !isShared {
+                return conflict(KeyCommand.firstKeyText)
             }
             if let outcome = try add(key) { return outcome }
             if keys.mode == .open { try setKeyMode(isGradual ? .optional : .required) }
