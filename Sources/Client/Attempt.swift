@@ -62,8 +62,12 @@ extension HTTPResponse {
     /// also tells at which index.
     var isDoubtful: Bool { status == 404 && header("x-mneme-applied-index") == nil }
 
-    var foreignText: String {
+    package var asksForTLS: Bool {
         body.readableBytesView.starts(with: "a plain HTTP request came to a port for TLS".utf8)
+    }
+
+    package var foreignText: String {
+        asksForTLS
             ? "it speaks TLS only: use https://, and name its authority by --certs or MNEME_CERTS"
             : "HTTP status \(status) from something that is not Mneme (a proxy or another server)"
     }

@@ -129,11 +129,13 @@ actor NodeLink {
             throw Failure(reason: "\(error)", mayHaveTakenEffect: isInDoubt, isListening: isInDoubt)
         }
         if response.header(MCPHeaders.outcome) == nil, [401, 403, 429].contains(response.status) {
+            let advice = response.status == 401 ? " (set \(ClientOptions.keyVariable) in this MCP server's entry)" : ""
             throw Failure(
-                reason: "HTTP status \(response.status) \(response.bodyText.prefix(300))",
+                reason: "HTTP status \(response.status) \(response.bodyText.prefix(300))\(advice)",
                 isListening: response.status == 429)
         }
         guard let outcome = response.header(MCPHeaders.outcome).flatMap(MCPHeaders.Outcome.init) else {
+            if response.asksForTLS { throw Failure(reason: response.foreignText, isListening: false) }
             // A proxy that fails may have passed the call on.
             throw Failure(
                 reason: "HTTP status \(response.status); this is no Mneme, or a version without MCP",

@@ -84,6 +84,7 @@ struct MCPCommand: ParsableCommand {
         @Option(help: "Which tools the model is shown: 7, or all 43.") var profile = Offer.Profile.full
         @Option(help: "Nodes of a cluster, instead of your own node. (env MNEME_ENDPOINTS)") var endpoints: String?
         @Option(help: "Directory of certificates for those nodes. (env MNEME_CERTS)") var certs: String?
+        @Option(help: "This agent's key for those nodes, which is written into the file.") var apiKey: String?
         @Option(help: "The name under which this agent writes.") var agentId: String?
 
         func run() throws {
@@ -98,6 +99,13 @@ struct MCPCommand: ParsableCommand {
                 let needsScheme = entry.environment[ClientTrust.variable] != nil
                 let texts = list.map { needsScheme && $0.socketPath == nil ? $0.url : $0.description }
                 entry.environment["MNEME_ENDPOINTS"] = texts.joined(separator: ",")
+            }
+            // The key in the shell is often the administrator's, so it is not written unasked.
+            if let key = ClientOptions(apiKey: apiKey).apiKey {
+                guard !key.isEmpty else { throw ValidationError("--api-key is empty") }
+                entry.environment[ClientOptions.keyVariable] = key
+            } else if ClientOptions.environmentKey?.isEmpty == false {
+                Console.error("note: \(ClientOptions.keyVariable) is not copied; give the agent its key with --api-key")
             }
             if let agentId { entry.environment["AI_MEMORY_AGENT_ID"] = try CallerIdentity.agentID(flag: agentId) }
             try target.set(entry)

@@ -98,6 +98,11 @@ extension Yard {
                 mneme certs renew client-admin client-planner
                 fails 'invalid API key' mneme list --certs $planner
                 mneme audit -n ops | grep ai:planner
+                echo '{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"memory_list"}}' > call
+                mneme mcp --api-key mneme_wrong < call | grep 'set MNEME_API_KEY'
+                mneme mcp --endpoints http://$MNEME_ENDPOINTS < call | grep 'speaks TLS only'
+                mneme mcp install --client codex --file entry --yes --api-key ' mneme_own '
+                grep 'MNEME_API_KEY = "mneme_own"' entry
                 """)
         }
     }
