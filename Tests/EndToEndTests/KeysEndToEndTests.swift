@@ -38,7 +38,7 @@ extension Yard {
                 export MNEME_ENDPOINTS=\(yard.http(2))
                 fails 'invalid API key' mneme list --api-key ''
                 mneme store -n ops -T t -c c --api-key " $key "
-                fails "no right 'write' in 'hr'" mneme store -n hr -T t -c c --api-key $key
+                fails "no right 'write' in 'hr', but has it in 'ops/" mneme store -n hr -T t -c c --api-key $key
                 mneme audit --agent ai:planner | grep '127.0.0.1 *stored'
                 next=$(mneme keys rotate $key --endpoints \(yard.http(1)))
                 fails 'invalid API key' mneme list --api-key $key

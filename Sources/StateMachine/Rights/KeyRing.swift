@@ -30,8 +30,11 @@ public final class Permit: Sendable {
     public static let objectionPrefix = "the key: "
 
     public func objection(to role: Access, in namespace: String) -> String? {
-        may(role, in: namespace)
-            ? nil : "\(Self.objectionPrefix)it has no right '\(role.names.joined())' in '\(namespace)'"
+        if may(role, in: namespace) { return nil }
+        // A model that named no namespace has no other way to learn where it may write.
+        let granted = key.grants.first { $0.roles.implied.contains(role) }
+        let hint: String = granted.map { ", but has it in '\($0.pattern)'" } ?? ""
+        return "\(Self.objectionPrefix)it has no right '\(role.names.joined())' in '\(namespace)'\(hint)"
     }
 
     /// Rights to a register are those in a namespace of this name.
