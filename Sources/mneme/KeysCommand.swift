@@ -46,6 +46,11 @@ struct KeysCommand: AsyncParsableCommand {
                 ["may": .array(roles.map(JSONValue.string)), "in": .string(pattern)]
             }
             var grants = patterns.map { grant(may.flatMap(\.commaParts), $0) }
+            // These are valid names, so the key would be made and then fail in its agent's hands.
+            if let pattern = patterns.first(where: { $0 == "*" || $0.contains(",") }) {
+                throw ValidationError(
+                    "--in '\(pattern)' is one namespace of that very name: write '**' for all, or repeat --in")
+            }
             for text in also {
                 let parts = text.split(separator: ":", maxSplits: 1).map(String.init)
                 guard parts.count == 2 else { throw ValidationError("--also '\(text)' is not like 'read:shared/**'") }

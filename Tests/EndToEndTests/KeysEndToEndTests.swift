@@ -134,6 +134,7 @@ extension Yard {
                 serve="mneme serve --exit-with-parent --segment-bytes 9437184 --port 0"
                 fails 'would be open' $serve --require-keys
                 fails 'cannot read none' $serve --api-key-file none
+                for name in '*' ops,hr; do fails 'repeat --in' mneme keys create --agent a --may read --in "$name"; done
                 : > empty; fails 'empty is empty' $serve --api-key-file empty
                 printf 'a\nb\n' > two; fails 'two must hold one key' $serve --api-key-file two
                 fails 'neither an IP address' $serve --sync-from 127.0.0.1:9077
