@@ -11,8 +11,8 @@ struct SignersCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "signers", abstract: "Register and revoke the public keys with which agents sign.",
         discussion: """
-            mneme signers add planner.pem --generate
-            mneme store -T "Deploy day" -c Tuesday --sign planner.pem
+            mneme signers add planner.pem --generate --agent ai:planner
+            mneme store -T "Deploy day" -c Tuesday --sign planner.pem --agent-id ai:planner
             """, subcommands: [Add.self, List.self, Revoke.self])
 
     fileprivate static let path = "/api/v2/signers"
@@ -35,7 +35,12 @@ struct SignersCommand: AsyncParsableCommand {
             var body = JSONObject([("public_key", .string(hexadecimal(try SigningKey.publicKey(file))))])
             body["agent_id"] = agent.map(JSONValue.string)
             body["label"] = label.map(JSONValue.string)
-            let answer = try await client.memoryClient().document("POST", SignersCommand.path, body: body)
+            let answer: JSONValue
+            do { answer = try await client.memoryClient().document("POST", SignersCommand.path, body: body) } catch {
+                // The file stays, because a request whose answer was lost may have registered its key.
+                if generate { Console.error("note: \(file) was made; repeat the command without --generate") }
+                throw error
+            }
             if !client.json { Console.error("registered: \(answer.cell("name"))") }
             print(client.json ? answer.text : answer.cell("public_key"))
         }

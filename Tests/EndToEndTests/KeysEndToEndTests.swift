@@ -146,6 +146,7 @@ extension Yard {
                 #"""
                 export MNEME_API_KEY=$(mneme keys create --agent ai:planner --may write --in ops)
                 mneme signers add own.pem --generate > own.pub
+                fails 'without --generate' mneme signers add spare.pem --generate --api-key mneme_wrong
                 openssl genpkey -algorithm ed25519 -out other.pem
                 openssl pkey -in other.pem -pubout -out other.pub
                 fails 'not registered' mneme store -n ops -T t -c c --sign other.pem
