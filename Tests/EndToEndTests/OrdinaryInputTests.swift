@@ -64,6 +64,20 @@ import Testing
         Issue.record("the node did not raise its feature level")
     }
 
+    @Test func `a remote on the same machine gives a namespace that is accepted`() async throws {
+        try await Yard.run { yard in
+            try yard.serve(1)
+            try await yard.store(through: 1)
+            for (remote, name) in [("/srv/shop/.", "shop"), ("/srv/My Shop.git", "My-Shop"), ("..", "copy")] {
+                let store = try yard.mneme(
+                    "store -T t -c c --endpoints \(yard.http(1))",
+                    before: "git init -q copy && cd copy && git config remote.origin.url '\(remote)' && exec")
+                _ = await store.ended()
+                #expect(store.text.contains("(ns=\(name))"), "\(store.text)")
+            }
+        }
+    }
+
     /// What a clock in New York shows in winter, seconds from now; with its offset or without.
     private static func newYork(_ seconds: Int64, offset: String) -> String {
         let now = Int64(Date().timeIntervalSince1970)

@@ -45,9 +45,12 @@ public enum CallerIdentity {
     public static func defaultNamespace() -> String {
         if let output = CommandCapture.output(of: "git", ["remote", "get-url", "origin"], bytesMax: 4096) {
             let url = String(decoding: output, as: UTF8.self).trimmingCharacters(in: .whitespacesAndNewlines)
-            var name = url.split(whereSeparator: { $0 == "/" || $0 == ":" }).last.map(String.init) ?? ""
+            // `git clone . copy` leaves a remote that ends in `/.`.
+            let parts: [Substring] = url.split(whereSeparator: { "/:\\".contains($0) })
+            var name = parts.last(where: { $0 != "." }).map(String.init) ?? ""
             if name.hasSuffix(".git") { name.removeLast(4) }
-            if !name.isEmpty { return name }
+            name = name.split(whereSeparator: \.isWhitespace).joined(separator: "-")
+            if !["", ".", ".."].contains(name) { return name }
         }
         let directory = FileManager.default.currentDirectoryPath.split(separator: "/").last.map(String.init)
         // A namespace has no blanks.
