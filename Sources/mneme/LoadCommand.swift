@@ -22,8 +22,8 @@ struct LoadCommand: AsyncParsableCommand {
               mneme load --op fill-register --keys 10000 && mneme load --op get-register --keys 10000 --clients 64
             """)
 
-    @Option(help: "Nodes to load, as host:port,host:port.")
-    var endpoints = Endpoint.default.description
+    @Option(help: "Nodes to load, as host:port,host:port. (env MNEME_ENDPOINTS, else 127.0.0.1:9077)")
+    var endpoints: String?
     @Option(help: "Closed-loop clients, 1 to 4096.")
     var clients = 64
     @Option(help: "Measured seconds.")
@@ -46,7 +46,7 @@ struct LoadCommand: AsyncParsableCommand {
     func run() async throws {
         let nodes: [Endpoint]
         do {
-            nodes = try Endpoint.list(parsing: endpoints)
+            nodes = try ClientArguments.endpoints(endpoints)
         } catch {
             throw ValidationError("--endpoints: \(error)")
         }

@@ -45,7 +45,7 @@ extension Yard {
                 mneme keys whoami --api-key $next | grep 'write in ops'
                 mneme keys revoke $next
                 for op in fill-memory get-memory; do
-                    mneme load --endpoints $MNEME_ENDPOINTS --op $op --keys 2 --clients 1 --seconds 1 > load
+                    mneme load --op $op --keys 2 --clients 1 --seconds 1 > load
                     grep '"errors":0' load
                 done
                 if grep -rqaF $key n1 n2 *.log; then exit 1; fi
