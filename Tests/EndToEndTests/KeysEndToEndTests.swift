@@ -12,6 +12,7 @@ extension Yard {
             mneme() { '\(RealCluster.executable)' "$@"; }
             fails() { words=$1; shift; if "$@" > said 2>&1; then return 1; fi; cat said; grep -q -- "$words" said; }
             export MNEME_ENDPOINTS=\(http(1)) MNEME_API_KEY=$(cat admin.key 2> /dev/null)
+            export XDG_CONFIG_HOME="$PWD/config"
             set -ex
 
             """
@@ -37,14 +38,14 @@ extension Yard {
                 export MNEME_ENDPOINTS=\(yard.http(2))
                 fails 'invalid API key' mneme list --api-key ''
                 mneme store -n ops -T t -c c --api-key " $key "
-                fails "no right 'write' in 'hr'" mneme store -n hr -T t -c c --api-key $key
+                fails "no right 'write' in 'hr', but has it in 'ops/" mneme store -n hr -T t -c c --api-key $key
                 mneme audit --agent ai:planner | grep '127.0.0.1 *stored'
                 next=$(mneme keys rotate $key --endpoints \(yard.http(1)))
                 fails 'invalid API key' mneme list --api-key $key
                 mneme keys whoami --api-key $next | grep 'write in ops'
                 mneme keys revoke $next
                 for op in fill-memory get-memory; do
-                    mneme load --endpoints $MNEME_ENDPOINTS --op $op --keys 2 --clients 1 --seconds 1 > load
+                    mneme load --op $op --keys 2 --clients 1 --seconds 1 > load
                     grep '"errors":0' load
                 done
                 if grep -rqaF $key n1 n2 *.log; then exit 1; fi
@@ -59,6 +60,22 @@ extension Yard {
                 before: "export MNEME_API_KEY=$(cat admin.key); exec")
             try await yard.until("node 3 has joined") { third.text.contains("ready") }
             try await yard.shell("mneme list --endpoints \(yard.http(3)) | grep open")
+        }
+    }
+
+    @Test func `cluster up starts a closed cluster again without a key`() async throws {
+        try await Yard.run { yard in
+            let offsets = [0, 1, 2, 100, 101, 102]
+            let free = try LoopbackPorts.free(20).first { port in offsets.allSatisfy { LoopbackPorts.isFree(port + $0) }
+            }
+            let base = try #require(free)
+            for command in ["keys create --agent ada --may admin > admin.key", "keys list"] {
+                let up = try yard.mneme("cluster up --base-port \(base)", before: "export MNEME_EMBEDDINGS=off; exec")
+                try await yard.until("the cluster is up") { up.text.contains("Ctrl-C stops") }
+                try await yard.shell("mneme \(command) --endpoints 127.0.0.1:\(base)")
+                up.child.send(SIGTERM)
+                _ = await up.ended()
+            }
         }
     }
 
@@ -81,6 +98,31 @@ extension Yard {
                 mneme certs renew client-admin client-planner
                 fails 'invalid API key' mneme list --certs $planner
                 mneme audit -n ops | grep ai:planner
+                echo '{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"memory_list"}}' > call
+                mneme mcp --api-key mneme_wrong < call | grep 'set MNEME_API_KEY'
+                mneme mcp --endpoints http://$MNEME_ENDPOINTS < call | grep 'speaks TLS only'
+                mneme mcp install --client codex --file entry --yes --api-key ' mneme_own '
+                grep 'MNEME_API_KEY = "mneme_own"' entry
+                """)
+        }
+    }
+
+    @Test(arguments: ["--may write --in ops/**", "--may admin --certificate-name mistyped"])
+    func `no first key locks its maker out`(words: String) async throws {
+        try await Yard.run { yard in
+            try yard.serve(1)
+            try await yard.store(through: 1)
+            try await yard.shell(
+                """
+                fails 'is no role' mneme keys create --agent ai:planner --may wirte
+                : > file
+                (XDG_CONFIG_HOME="$PWD/file"; fails 'No key was made' mneme keys create --agent a \(words))
+                mneme keys list | grep 'mode: open'
+                mneme keys create --agent ai:planner \(words) > printed 2> advice
+                if grep -F "$(cat config/mneme/admin-*.key)" printed advice; then exit 1; fi
+                fails 'invalid API key' mneme list
+                eval "$(grep export advice)"
+                mneme keys list | grep 'ai:planner.*valid'
                 """)
         }
     }
@@ -92,6 +134,7 @@ extension Yard {
                 serve="mneme serve --exit-with-parent --segment-bytes 9437184 --port 0"
                 fails 'would be open' $serve --require-keys
                 fails 'cannot read none' $serve --api-key-file none
+                for name in '*' ops,hr; do fails 'repeat --in' mneme keys create --agent a --may read --in "$name"; done
                 : > empty; fails 'empty is empty' $serve --api-key-file empty
                 printf 'a\nb\n' > two; fails 'two must hold one key' $serve --api-key-file two
                 fails 'neither an IP address' $serve --sync-from 127.0.0.1:9077
@@ -103,6 +146,7 @@ extension Yard {
                 #"""
                 export MNEME_API_KEY=$(mneme keys create --agent ai:planner --may write --in ops)
                 mneme signers add own.pem --generate > own.pub
+                fails 'without --generate' mneme signers add spare.pem --generate --api-key mneme_wrong
                 openssl genpkey -algorithm ed25519 -out other.pem
                 openssl pkey -in other.pem -pubout -out other.pub
                 fails 'not registered' mneme store -n ops -T t -c c --sign other.pem
