@@ -11,6 +11,8 @@
 extension StoreReader {
     static let exactRowsMax: Int64 = 1_000
     static let recentMatchesMax = 64
+    /// A narrow key passes over so many matches that it cannot read.
+    private static let passedMatchesMax = 2_000
     /// So many titles are read on either side of the new one, in the order of titles.
     private static let nearTitlesMax = 512
 
@@ -20,13 +22,11 @@ extension StoreReader {
         var own = QueryParts()
         own.require("memories.namespace = ?", .text(spelled(namespace)))
         own.requireVisible(from: Sight(position: position))
-        guard namespaces == nil else {
-            // Both ways through the text index depend on what other namespaces hold.
-            var shared: [Int64: Int] = [:]
-            try addOwnRows(to: &shared, title: title, in: spelled(namespace), among: own, limit: limit)
-            return try bestIDs(of: shared, limit: limit)
-        }
         let match = fullTextQuery(title, join: .any, isLoose: true)
+        // The other two ways depend on what other namespaces hold, which a narrow key must not learn.
+        guard namespaces == nil else {
+            return try bestInReach(match, title: title, in: spelled(namespace), among: own, limit: limit)
+        }
         return rowsEver <= StoreReader.exactRowsMax
             ? try bestByRank(match, among: own, limit: limit)
             : try bestOfRecent(match, title: title, in: spelled(namespace), among: own, limit: limit)
@@ -66,6 +66,37 @@ extension StoreReader {
         if matches == StoreReader.recentMatchesMax, shared.count < matches,
             shared.values.count(where: { $0 > 0 }) < limit
         {
+            try addOwnRows(to: &shared, title: title, in: namespace, among: own, limit: limit)
+        }
+        return try bestIDs(of: shared, limit: limit)
+    }
+
+    /// Ranks the newest matches that the key can read. Others are passed over without being read.
+    private func bestInReach(
+        _ match: String, title: String, in namespace: String, among own: QueryParts, limit: Int
+    ) throws(StoreError) -> [String] {
+        let directory = index.view().directory
+        let reach = namespaces.map { RowFilter($0, directory: directory) }
+        let matches = try database.statement(
+            "SELECT rowid FROM memories_fts WHERE memories_fts MATCH ?1 ORDER BY rowid DESC")
+        defer { matches.reset() }
+        try matches.bind(1, match)
+        let titles = try database.statement("SELECT title FROM memories \(own.whereClause) AND row = ?")
+        let wanted = TitleWords(title)
+        var (shared, read, passed) = ([Int64: Int](), 0, 0)
+        while read < Self.recentMatchesMax, passed < Self.passedMatchesMax, try matches.step() {
+            let row = matches.int64(0)
+            guard let packed = directory.packed(row), reach?.passes(packed) == true else {
+                passed += 1
+                continue
+            }
+            read += 1
+            defer { titles.reset() }
+            try titles.bind(own.arguments + [.integer(row)])
+            if try titles.step() { shared[row] = titles.withBytes(0) { wanted.sharedCount(with: $0) } }
+        }
+        let isCrowded = passed == Self.passedMatchesMax || (read == Self.recentMatchesMax && shared.count < read)
+        if isCrowded, shared.values.count(where: { $0 > 0 }) < limit {
             try addOwnRows(to: &shared, title: title, in: namespace, among: own, limit: limit)
         }
         return try bestIDs(of: shared, limit: limit)
