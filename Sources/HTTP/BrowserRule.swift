@@ -42,7 +42,9 @@ public struct BrowserRule: Hashable, Sendable {
     /// counts too, except beside `Sec-Fetch-Mode` alone: that is the `fetch` of Node.js, and no page can set it.
     private static func isBrowser(_ headers: APIHeaders) -> Bool {
         if headers["origin"] != nil || headers["sec-fetch-site"] != nil { return true }
-        if headers["accept-language"] != nil, headers["sec-fetch-mode"] == nil { return true }
+        // Deno's `fetch` offers Brotli without deflate. No browser does, and no page can set this field either.
+        let isDeno = ["gzip,br", "gzip, br"].contains(headers["accept-encoding"] ?? "")
+        if headers["accept-language"] != nil, headers["sec-fetch-mode"] == nil, !isDeno { return true }
         guard let agent = headers["user-agent"] else { return false }
         return agent.hasPrefix("Mozilla/") && !agent.contains("PowerShell/")
     }

@@ -20,6 +20,7 @@ import Testing
         "host=proxy.example user-agent=Mozilla/5.0_PowerShell/7", "host=LOCALHOST.:1 user-agent=Mozilla/5.0",
         "host=[fd00::1]:1 sec-fetch-site=none", "host=10.0.0.1:1 origin=http://10.0.0.1:1",
         "host=console.example accept-language=de", "host=127.0.0.1:1 origin=https://console.example",
+        "host=mneme:9077 user-agent=Deno/2.8.0 accept-language=* accept-encoding=gzip,br",
     ])
     func `programs, addresses and allowed names pass`(fields: String) { #expect(refusal(fields) == nil) }
 
@@ -27,6 +28,7 @@ import Testing
         "host=other.example:1 user-agent=Mozilla/5.0", "host=other.example user-agent=curl/8 accept-language=*",
         "host=other.example origin=http://other.example", "host=127.0.0.1.other.example sec-fetch-site=same-origin",
         "host=127.0.0.1:1 origin=http://10.0.0.9", "host=localhost origin=http://console.example.other.example",
+        "host=other.example user-agent=Deno/2.8.0 accept-language=* accept-encoding=identity",
     ])
     func `a foreign name is refused with the flag that allows it`(fields: String) {
         #expect(refusal(fields)?.contains("--allow-host ") == true)
