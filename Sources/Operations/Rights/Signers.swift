@@ -10,6 +10,9 @@ extension MemoryOperations {
         guard let agent = agent ?? caller.saidName else { throw .invalid("agent_id is required") }
         try check(Validation.agentID(agent))
         try check(label.flatMap(Validation.agentID), of: "label")
+        guard Ed25519.isSound(publicKey: publicKey) else {
+            throw .invalid("public_key belongs to no Ed25519 private key")
+        }
         let name = label.map { "\(agent)~\($0)" } ?? agent
         return try await count(.signer(SignerCommand(name: name, publicKey: publicKey)), caller, at: now()).with(name)
     }

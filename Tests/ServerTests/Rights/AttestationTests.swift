@@ -59,6 +59,16 @@ struct AttestationTests {
         expectSame(await attested(id), "a")
     }
 
+    @Test func `a key under which anybody could sign is refused`() async throws {
+        let (zeros, ones) = (String(repeating: "00", count: 30), String(repeating: "ff", count: 30))
+        let eighth = "c7176a703d4dd84fba3c0b760d10670f2a2053fa2c39ccc64ec7fd7792ac03fa"
+        for key in ["00\(zeros)00", "01\(zeros)80", "ec\(ones)7f", "ee\(ones)ff", eighth] {
+            await node.expect(400, "POST /api/v2/signers", "{'public_key':'\(key)'}", by: "b")
+        }
+        let neutral: [UInt8] = [1] + [UInt8](repeating: 0, count: 63)
+        expectSame(try Ed25519.isValid(neutral, of: [1], by: Array(neutral.prefix(32))), false)
+    }
+
     @Test func `import and sync carry a signature, and cannot forge one`() async throws {
         let id = await node.store(in: "n", ",'signature':\(try signature())", by: "a")
         let rows = try #require(await node.ask("GET memories", by: "root").text.splitOnce("\"memories\":")?.after)
