@@ -9,7 +9,8 @@ public struct CertificateFolder: Sendable {
     public struct Holder: Hashable, Sendable {
         public var name: String
         public var kind: CertificateAuthority.Holder
-        var directoryName: String { kind == .client ? "client-\(name)" : name }
+        /// A colon would end the path in `curl --cert`. No name has a plus, so two cannot get the same directory.
+        var directoryName: String { kind == .client ? "client-" + name.replacingOccurrences(of: ":", with: "+") : name }
 
         public init(name: String, kind: CertificateAuthority.Holder) {
             self.name = name

@@ -51,6 +51,13 @@ import Testing
         }
     }
 
+    @Test func `curl can use the directory of a client with a colon in its name`() async throws {
+        try await Yard.run { yard in
+            try await run("certs create --clients ai:planner", yard)
+            #expect(FileManager.default.fileExists(atPath: yard.path + "/mneme-certs/client-ai+planner/tls.crt"))
+        }
+    }
+
     @Test func `nodes join by their certificates, take renewed ones and keep them beside bad ones`() async throws {
         try await Yard.run { yard in
             try await run("certs create --nodes a,7=b --days 10", yard)
