@@ -47,6 +47,8 @@ public final class TLSContext: Sendable {
         guard mneme_tls_forbid_resumption(context.pointer) == 1 else { throw .failed(OpenSSLErrors.take()) }
         try context.use(certificateFile: certificateFile, keyFile: keyFile)
         if let authorityFile { try context.trust(authorityFile) }
+        // A listed certificate may be of any authority.
+        if let authorityFile, allowlist == nil { try context.announce(authorityFile) }
         if allowlist != nil || authorityFile != nil {
             context.askForCertificate(isRequired: allowlist != nil || requiresCertificate)
         }
@@ -84,6 +86,17 @@ public final class TLSContext: Sendable {
         X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(pointer), UInt(X509_V_FLAG_PARTIAL_CHAIN))
         SSL_CTX_set_verify(pointer, SSL_VERIFY_PEER | (isRequired ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), nil)
         SSL_CTX_set_cert_verify_callback(pointer, { store, _ in TLSSession.admits(store) ? 1 : 0 }, nil)
+    }
+
+    /// Go and Java choose their certificate by these names. Told none, they show their first, whatever it is for.
+    private func announce(_ authorityFile: String) throws(TLSError) {
+        let authorities = try PEMFile.certificates(authorityFile, what: "TLS authority")
+        defer { withExtendedLifetime(authorities) {} }
+        // The names of a whole bundle would swell every handshake, and some of them would mislead.
+        guard authorities.count <= 32 else { return }
+        for authority in authorities {
+            guard SSL_CTX_add_client_CA(pointer, authority.pointer) == 1 else { throw .failed(OpenSSLErrors.take()) }
+        }
     }
 
     func use(certificateFile: String, keyFile: String) throws(TLSError) {

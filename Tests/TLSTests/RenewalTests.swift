@@ -1,4 +1,5 @@
 /// Certificates of a cluster's own authority: which files a node takes, at its start and later, and whom they let in.
+import COpenSSL
 import Foundation
 import NIOCore
 import TestCertificates
@@ -127,6 +128,15 @@ import Testing
             #expect(pair.atClient.tlsErrors.first?.refusesCertificate == true)
             pair.end()
         }
+    }
+
+    @Test func `clients are told the authority, unless a list decides`() throws {
+        let files = try save(authority.issue("n", to: Self.node, valid: Self.valid))
+        let list = files.directory + "/list"
+        try write(String(repeating: "0", count: 64).utf8, to: list)
+        let servers = try [serve(files), serve(files, list: list)]
+        let counts: [Int32] = servers.map { OPENSSL_sk_num(SSL_CTX_get_client_CA_list($0.context.pointer)) }
+        #expect(counts == [1, 0])
     }
 
     @Test func `new files end the connection of a client that left the list, and no other`() async throws {
