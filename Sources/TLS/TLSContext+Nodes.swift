@@ -60,6 +60,8 @@ extension TLSContext {
         X509_STORE_CTX_set_flags(check, UInt(X509_V_FLAG_PARTIAL_CHAIN))
         if let purpose {
             X509_STORE_CTX_set_purpose(check, purpose)
+            // A handshake does this by itself; a check outside one would take keys and digests of any strength.
+            X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(check), SSL_CTX_get_security_level(pointer))
         } else {
             X509_STORE_CTX_set_flags(check, UInt(X509_V_FLAG_NO_CHECK_TIME))
         }

@@ -111,6 +111,23 @@ import Testing
         }
     }
 
+    @Test func `an authority that is too weak for a handshake is refused at once`() async throws {
+        let (files, signer) = (try save(authority.own()), try save(authority.own()))
+        let words = "req -x509 -config request.cnf -newkey rsa:768 -nodes -subj /CN=old".components(separatedBy: " ")
+        let added = ["-addext", "basicConstraints=critical,CA:TRUE", "-addext", "subjectKeyIdentifier=hash"]
+        try await made.openssl(words + added + ["-keyout", signer.key, "-out", files.authority])
+        let old = try CertificateAuthority(certificateFile: files.authority, keyFile: signer.key)
+        let issued = try old.issue("n", to: Self.node, valid: Self.valid)
+        try write(issued.certificate, to: files.certificate)
+        try write(issued.key, to: files.key)
+        do throws(TLSError) {
+            _ = try TLSContext.node(files, number: 1, cluster: "c")
+            Issue.record("the files were taken")
+        } catch {
+            #expect(error.description.contains("too weak"))
+        }
+    }
+
     @Test(arguments: Pair.Version.allCases)
     func `a client is let in under its name only if the authority vouches for it now`(version: Pair.Version) throws {
         let server = try serve(save(authority.issue("n", to: Self.node, valid: Self.valid)))
