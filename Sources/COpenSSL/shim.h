@@ -15,6 +15,8 @@ static inline int mneme_tls_set_common(SSL_CTX *context) {
     SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
     SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE |
                                   SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+    // The system's openssl.cnf may have asked for more.
+    if (SSL_CTX_get_min_proto_version(context) > TLS1_2_VERSION) return 1;
     return SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
 }
 

@@ -59,6 +59,14 @@ import Testing
         return pair
     }
 
+    @Test func `a higher lowest version of the system stays`() {
+        let context = SSL_CTX_new(TLS_method())
+        defer { SSL_CTX_free(context) }
+        SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, Int(TLS1_3_VERSION), nil)
+        #expect(mneme_tls_set_common(context) == 1)
+        #expect(SSL_CTX_ctrl(context, SSL_CTRL_GET_MIN_PROTO_VERSION, 0, nil) == Int(TLS1_3_VERSION))
+    }
+
     @Test func `bad files are named with their fault, and the node keeps what it had until good ones come`() throws {
         let good = try authority.issue("n", to: Self.node, valid: Self.valid)
         let files = try save(good)
