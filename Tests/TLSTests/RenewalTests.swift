@@ -1,4 +1,5 @@
 /// Certificates of a cluster's own authority: which files a node takes, at its start and later, and whom they let in.
+import COpenSSL
 import Foundation
 import NIOCore
 import TestCertificates
@@ -58,6 +59,14 @@ import Testing
         return pair
     }
 
+    @Test func `a higher lowest version of the system stays`() {
+        let context = SSL_CTX_new(TLS_method())
+        defer { SSL_CTX_free(context) }
+        SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, Int(TLS1_3_VERSION), nil)
+        #expect(mneme_tls_set_common(context) == 1)
+        #expect(SSL_CTX_ctrl(context, SSL_CTRL_GET_MIN_PROTO_VERSION, 0, nil) == Int(TLS1_3_VERSION))
+    }
+
     @Test func `bad files are named with their fault, and the node keeps what it had until good ones come`() throws {
         let good = try authority.issue("n", to: Self.node, valid: Self.valid)
         let files = try save(good)
@@ -110,6 +119,23 @@ import Testing
         }
     }
 
+    @Test func `an authority that is too weak for a handshake is refused at once`() async throws {
+        let (files, signer) = (try save(authority.own()), try save(authority.own()))
+        let words = "req -x509 -config request.cnf -newkey rsa:768 -nodes -subj /CN=old".components(separatedBy: " ")
+        let added = ["-addext", "basicConstraints=critical,CA:TRUE", "-addext", "subjectKeyIdentifier=hash"]
+        try await made.openssl(words + added + ["-keyout", signer.key, "-out", files.authority])
+        let old = try CertificateAuthority(certificateFile: files.authority, keyFile: signer.key)
+        let issued = try old.issue("n", to: Self.node, valid: Self.valid)
+        try write(issued.certificate, to: files.certificate)
+        try write(issued.key, to: files.key)
+        do throws(TLSError) {
+            _ = try TLSContext.node(files, number: 1, cluster: "c")
+            Issue.record("the files were taken")
+        } catch {
+            #expect(error.description.contains("too weak"))
+        }
+    }
+
     @Test(arguments: Pair.Version.allCases)
     func `a client is let in under its name only if the authority vouches for it now`(version: Pair.Version) throws {
         let server = try serve(save(authority.issue("n", to: Self.node, valid: Self.valid)))
@@ -127,6 +153,15 @@ import Testing
             #expect(pair.atClient.tlsErrors.first?.refusesCertificate == true)
             pair.end()
         }
+    }
+
+    @Test func `clients are told the authority, unless a list decides`() throws {
+        let files = try save(authority.issue("n", to: Self.node, valid: Self.valid))
+        let list = files.directory + "/list"
+        try write(String(repeating: "0", count: 64).utf8, to: list)
+        let servers = try [serve(files), serve(files, list: list)]
+        let counts: [Int32] = servers.map { OPENSSL_sk_num(SSL_CTX_get_client_CA_list($0.context.pointer)) }
+        #expect(counts == [1, 0])
     }
 
     @Test func `new files end the connection of a client that left the list, and no other`() async throws {
