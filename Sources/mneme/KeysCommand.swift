@@ -189,6 +189,10 @@ struct ProofArguments: ParsableArguments {
         do { key = try await client.client().document("POST", target, body: body) } catch let error as ClientError {
             key = try await Self.recovered(secret, after: error, client)
         }
+        // The key holds already, and may be the only one that can make others.
+        defer {
+            if let secret, Console.outputFailure != nil { Console.error("the key was made; its secret is \(secret)") }
+        }
         if client.json {
             var object = key.objectValue ?? JSONObject()
             object["secret"] = secret.map(JSONValue.string)

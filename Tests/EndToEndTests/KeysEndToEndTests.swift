@@ -144,6 +144,8 @@ extension Yard {
             try await yard.until("the node serves") { node.text.contains("ready") }
             try await yard.shell(
                 #"""
+                if mneme keys create --agent ada --may admin >&- 2> said; then exit 1; fi
+                mneme keys whoami --api-key "$(grep -o 'mneme_[0-9a-f]\{64\}' said)" | grep ada
                 export MNEME_API_KEY=$(mneme keys create --agent ai:planner --may write --in ops)
                 mneme signers add own.pem --generate > own.pub
                 fails 'without --generate' mneme signers add spare.pem --generate --api-key mneme_wrong
