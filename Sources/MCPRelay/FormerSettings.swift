@@ -10,6 +10,8 @@ public struct FormerSettings {
     private let environment: [String: String]
     private let isCalledByFormerName: Bool
     private var texts: [String: String] = [:]
+    /// The path of a file that may hold settings but cannot be read.
+    public private(set) var unreadablePath: String?
 
     /// The single key that the server of v0.6.3 asks for.
     public var apiKey: String? { texts["api_key"] }
@@ -18,16 +20,20 @@ public struct FormerSettings {
     public init(_ environment: [String: String], isCalledByFormerName: Bool) {
         self.environment = environment.filter { !$0.value.isEmpty }
         self.isCalledByFormerName = isCalledByFormerName
-        guard isCalledByFormerName, environment["AI_MEMORY_NO_CONFIG"] == nil,
-            let data = FileManager.default.contents(
-                atPath: PersonalDirectory.home(environment) + "/.config/ai-memory/config.toml")
-        else { return }
+        guard isCalledByFormerName, environment["AI_MEMORY_NO_CONFIG"] == nil else { return }
+        let path = PersonalDirectory.home(environment) + "/.config/ai-memory/config.toml"
+        guard let data = FileManager.default.contents(atPath: path) else {
+            if FileManager.default.fileExists(atPath: path) { unreadablePath = path }
+            return
+        }
         // The three keys of interest are plain strings above the first table.
         let lines = String(decoding: WrittenText.utf8(Array(data)), as: UTF8.self).split(whereSeparator: \.isNewline)
         for line in lines.map({ WrittenText.trimmed(String($0)) }).prefix(while: { !$0.hasPrefix("[") }) {
             let sides = line.split(separator: "=", maxSplits: 1).map { WrittenText.trimmed(String($0)) }
             guard sides.count == 2, let quote = sides[1].first, quote == "\"" || quote == "'" else { continue }
-            texts[sides[0]] = String(sides[1].dropFirst().prefix { $0 != quote })
+            // TOML allows quotes around a name too.
+            let name: String = sides[0].filter { $0 != "\"" && $0 != "'" }
+            texts[name] = String(sides[1].dropFirst().prefix { $0 != quote })
         }
     }
 

@@ -25,6 +25,9 @@ struct KeyFlags: ParsableArguments {
         if let apiKeyFile { return try Self.checked(KeyFile.text(apiKeyFile), in: "--api-key-file \(apiKeyFile)") }
         let former = FormerSettings(
             ProcessInfo.processInfo.environment, isCalledByFormerName: Mneme.isCalledByFormerName)
+        if let path = former.unreadablePath {
+            throw ToolError("cannot read \(path), which may hold an api_key; AI_MEMORY_NO_CONFIG=1 starts without it")
+        }
         guard let key = former.apiKey else { return nil }
         guard !key.contains("\\") else {
             throw ToolError("api_key of config.toml has a backslash: put the key into a file for --api-key-file")

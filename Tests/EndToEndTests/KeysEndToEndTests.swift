@@ -138,6 +138,11 @@ extension Yard {
                 : > empty; fails 'empty is empty' $serve --api-key-file empty
                 printf 'a\nb\n' > two; fails 'two must hold one key' $serve --api-key-file two
                 fails 'neither an IP address' $serve --sync-from 127.0.0.1:9077
+                ln -s '\#(RealCluster.executable)' ai-memory
+                former() { env -u AI_MEMORY_NO_CONFIG HOME="$PWD" ./ai-memory ${serve#mneme} --require-keys; }
+                config=.config/ai-memory/config.toml
+                mkdir -p $config; fails 'may hold an api_key' former
+                rmdir $config; echo '"api_key" = ""' > $config; fails 'config.toml is empty' former
                 printf 'single\r\n' > admin.key
                 """#)
             let node = try yard.serve(1, "--require-keys --api-key-file admin.key")
