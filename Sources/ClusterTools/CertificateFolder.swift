@@ -26,6 +26,7 @@ public struct CertificateFolder: Sendable {
         public static let admin = Holder(name: "admin", kind: .client)
     }
     private typealias Signed = (files: CertificateFiles, issued: CertificateAuthority.Issued)
+    private typealias Content = (file: String, bytes: [UInt8], mode: mode_t)
 
     public static let pathDefault = "./mneme-certs"
     public static let daysDefault = 365
@@ -99,11 +100,9 @@ public struct CertificateFolder: Sendable {
         } catch {
             throw ToolError(error.description)
         }
-        if isNew {
-            try write(own.key, to: authorityKeyFile, mode: 0o600)
-            try write(own.certificate, to: authorityFile, mode: 0o644)
-        }
-        try write(signed, authority: own.certificate)
+        var all: [Content] = []
+        if isNew { all = [(authorityKeyFile, own.key, 0o600), (authorityFile, own.certificate, 0o644)] }
+        try write(all + contents(of: signed, authority: own.certificate))
     }
 
     /// Gives holders new keys and dates, and extends the authority if it would expire before them.
@@ -125,9 +124,10 @@ public struct CertificateFolder: Sendable {
             throw ToolError("\(error)")
         }
         guard !signed.isEmpty else { throw ToolError("\(path) holds no directory with a tls.crt to renew") }
-        try write(signed, authority: extended)
+        var all = contents(of: signed, authority: extended)
         // Until all holders have the extended authority, the next renewal must find that it is due.
-        if let extended, names.isEmpty { try write(extended, to: authorityFile, mode: 0o644) }
+        if let extended, names.isEmpty { all.append((authorityFile, extended, 0o644)) }
+        try write(all)
         return signed.map(\.files)
     }
 
@@ -139,16 +139,35 @@ public struct CertificateFolder: Sendable {
         valid.lowerBound...(valid.upperBound + authoritySeconds)
     }
 
-    private func write(_ signed: [Signed], authority: [UInt8]?) throws(ToolError) {
+    private func contents(of signed: [Signed], authority: [UInt8]?) -> [Content] {
+        var all: [Content] = []
         for (files, issued) in signed {
-            if let authority { try write(authority, to: files.authority, mode: 0o644) }
-            try write(issued.key, to: files.key, mode: 0o600)
-            try write(issued.certificate, to: files.certificate, mode: 0o644)
+            if let authority { all.append((files.authority, authority, 0o644)) }
+            all.append((files.key, issued.key, 0o600))
+            all.append((files.certificate, issued.certificate, 0o644))
+        }
+        return all
+    }
+
+    /// All files are written before the first is replaced, so that a full disk leaves no key beside another's certificate.
+    private func write(_ all: [Content]) throws(ToolError) {
+        var staged: [[CChar]] = []
+        do throws(ToolError) {
+            for content in all { staged.append(try stage(content.bytes, for: content.file, mode: content.mode)) }
+            for (temporary, content) in zip(staged, all) {
+                guard rename(temporary, content.file) == 0 else {
+                    throw ToolError("replace \(content.file)", errno: errno)
+                }
+            }
+        } catch {
+            for temporary in staged { unlink(temporary) }
+            throw error
         }
     }
 
     /// A file that exists keeps its owner and mode, so that a node can still read a key that root has renewed.
-    private func write(_ bytes: [UInt8], to file: String, mode: mode_t) throws(ToolError) {
+    /// - Returns: the path of a temporary file beside it.
+    private func stage(_ bytes: [UInt8], for file: String, mode: mode_t) throws(ToolError) -> [CChar] {
         let directory = (file as NSString).deletingLastPathComponent
         do { try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true) } catch {
             throw ToolError("cannot make \(directory): \(error.localizedDescription)")
@@ -163,12 +182,12 @@ public struct CertificateFolder: Sendable {
         errno = ENOSPC
         guard pwrite(descriptor, bytes, bytes.count, 0) == bytes.count,
             !exists || fchown(descriptor, old.st_uid, old.st_gid) == 0,
-            fchmod(descriptor, exists ? old.st_mode & 0o777 : mode) == 0, fsync(descriptor) == 0,
-            rename(temporary, file) == 0
+            fchmod(descriptor, exists ? old.st_mode & 0o777 : mode) == 0, fsync(descriptor) == 0
         else {
             let failure = ToolError("write \(file)", errno: errno)
             unlink(temporary)
             throw failure
         }
+        return temporary
     }
 }

@@ -120,6 +120,20 @@ import Testing
         }
     }
 
+    @Test func `certs changes no file unless it can write them all`() async throws {
+        try await Yard.run { yard in
+            let key = yard.path + "/mneme-certs/node-1/tls.key"
+            for words in ["certs create --nodes a", "certs renew node-1"] {
+                let old = FileManager.default.contents(atPath: key)
+                // One block of 512 bytes holds a key, but no certificate.
+                let cramped = try yard.mneme(words, before: "ulimit -f 1; exec")
+                #expect(await cramped.ended() == .code(1))
+                #expect(FileManager.default.contents(atPath: key) == old)
+                try await run(words, yard)
+            }
+        }
+    }
+
     @Test func `a browser reads memories only under a name that is allowed`() async throws {
         try await Yard.run { yard in
             try yard.serve(1, "--no-embeddings --allow-host mine.example")
