@@ -25,7 +25,7 @@ public struct CertificateFolder: Sendable {
 
         public static let admin = Holder(name: "admin", kind: .client)
     }
-    private typealias Signed = (files: CertificateFiles, issued: CertificateAuthority.Issued)
+    private typealias Signed = (files: CertificateFiles, issued: CertificateAuthority.Issued, trusted: [UInt8]?)
     private typealias Content = (file: String, bytes: [UInt8], mode: mode_t)
 
     public static let pathDefault = "./mneme-certs"
@@ -94,15 +94,17 @@ public struct CertificateFolder: Sendable {
             let authority = isNew ? try CertificateAuthority(valid: Self.outliving(valid)) : try openAuthority()
             if let lapse = authority.facts.lapse { throw .unusable("TLS authority \(authorityFile) \(lapse)") }
             own = try authority.own()
+            let trusted: [UInt8]? = try authority.bundle(keeping: authorityFile)
             for holder in holders {
-                signed.append((files(of: holder), try authority.issue(holder.name, to: holder.kind, valid: valid)))
+                let issued = try authority.issue(holder.name, to: holder.kind, valid: valid)
+                signed.append((files(of: holder), issued, trusted))
             }
         } catch {
             throw ToolError(error.description)
         }
         var all: [Content] = []
         if isNew { all = [(authorityKeyFile, own.key, 0o600), (authorityFile, own.certificate, 0o644)] }
-        try write(all + contents(of: signed, authority: own.certificate))
+        try write(all + contents(of: signed))
     }
 
     /// Gives holders new keys and dates, and extends the authority if it would expire before them.
@@ -113,18 +115,19 @@ public struct CertificateFolder: Sendable {
         do {
             let authority = try openAuthority()
             if authority.facts.notAfter < valid.upperBound, try authority.extend(valid: Self.outliving(valid)) {
-                extended = try authority.own().certificate
+                extended = try authority.bundle(keeping: authorityFile)
             }
             for name in names.isEmpty ? try FileManager.default.contentsOfDirectory(atPath: path).sorted() : names {
                 let files = CertificateFiles(directory: "\(path)/\(name)")
                 if names.isEmpty, access(files.certificate, F_OK) != 0, errno != EACCES { continue }
-                signed.append((files, try authority.renew(files.certificate, valid: valid)))
+                let trusted: [UInt8]? = extended == nil ? nil : try authority.bundle(keeping: files.authority)
+                signed.append((files, try authority.renew(files.certificate, valid: valid), trusted))
             }
         } catch {
             throw ToolError("\(error)")
         }
         guard !signed.isEmpty else { throw ToolError("\(path) holds no directory with a tls.crt to renew") }
-        var all = contents(of: signed, authority: extended)
+        var all = contents(of: signed)
         // Until all holders have the extended authority, the next renewal must find that it is due.
         if let extended, names.isEmpty { all.append((authorityFile, extended, 0o644)) }
         try write(all)
@@ -139,10 +142,10 @@ public struct CertificateFolder: Sendable {
         valid.lowerBound...(valid.upperBound + authoritySeconds)
     }
 
-    private func contents(of signed: [Signed], authority: [UInt8]?) -> [Content] {
+    private func contents(of signed: [Signed]) -> [Content] {
         var all: [Content] = []
-        for (files, issued) in signed {
-            if let authority { all.append((files.authority, authority, 0o644)) }
+        for (files, issued, trusted) in signed {
+            if let trusted { all.append((files.authority, trusted, 0o644)) }
             all.append((files.key, issued.key, 0o600))
             all.append((files.certificate, issued.certificate, 0o644))
         }

@@ -46,6 +46,18 @@ public final class CertificateAuthority {
 
     public func own() throws(TLSError) -> Issued { try Self.text(certificate, key) }
 
+    /// This authority's certificate, followed by the other authorities of `file` if that exists.
+    public func bundle(keeping file: String) throws(TLSError) -> [UInt8] {
+        var bytes = try own().certificate
+        guard access(file, F_OK) == 0 else { return bytes }
+        let listed = try PEMFile.certificates(file, what: "TLS authority")
+        defer { withExtendedLifetime(listed) { ERR_clear_error() } }
+        for other in listed where X509_check_private_key(other.pointer, key) != 1 {
+            bytes += try Self.text(other, key).certificate
+        }
+        return bytes
+    }
+
     /// Gives the authority new dates. Name and key stay, so whoever has the earlier file accepts the same certificates.
     /// - Returns: false for an authority that was not made here, which is left as it is.
     public func extend(valid: Validity) throws(TLSError) -> Bool {

@@ -97,6 +97,21 @@ import Testing
         }
     }
 
+    @Test func `an appended authority reaches new holders and outlasts a renewal`() async throws {
+        try await Yard.run { yard in
+            try await run("certs create --nodes a", yard)
+            try await run("certs create --nodes a --directory other", yard)
+            let second = try yard.mneme(
+                "certs create --nodes 2=b", before: "cat other/ca.crt >> mneme-certs/ca.crt; exec")
+            #expect(await second.ended() == .code(0))
+            try await run("certs renew --days 5000", yard)
+            for (file, count) in ["ca.crt": 2, "node-1/ca.crt": 1, "node-2/ca.crt": 2] {
+                let text = try String(contentsOfFile: "\(yard.path)/mneme-certs/\(file)", encoding: .utf8)
+                #expect(text.components(separatedBy: "-----BEGIN").count == count + 1)
+            }
+        }
+    }
+
     @Test func `certs create refuses bad names without a trace, replaces nothing, and pleases openssl`() async throws {
         try await Yard.run { yard in
             for words in ["--nodes 3", "--nodes 0=a", "--nodes a,1=b", "--clients ../x", "--nodes a --days 0", ""] {
