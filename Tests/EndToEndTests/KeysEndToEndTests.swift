@@ -132,7 +132,7 @@ extension Yard {
             try await yard.shell(
                 #"""
                 serve="mneme serve --exit-with-parent --segment-bytes 9437184 --port 0"
-                fails 'would be open' $serve --require-keys
+                fails 'would be open.*while this node was down' $serve --require-keys
                 fails 'cannot read none' $serve --api-key-file none
                 for name in '*' ops,hr; do fails 'repeat --in' mneme keys create --agent a --may read --in "$name"; done
                 : > empty; fails 'empty is empty' $serve --api-key-file empty

@@ -62,7 +62,8 @@ extension ServeConfiguration {
         }
         throw Problem(
             "--require-keys: this node would be open. Give it --api-key-file, or start it on loopback without this flag "
-                + "and run 'mneme keys create --agent NAME --may admin' (or, if there are keys, 'mneme keys require')",
+                + "and run 'mneme keys create --agent NAME --may admin' (or, if there are keys, 'mneme keys require'). "
+                + "If the cluster was closed while this node was down, such a start is enough for it to catch up",
             isUsage: false)
     }
 }
