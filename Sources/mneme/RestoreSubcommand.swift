@@ -49,6 +49,7 @@ struct RestoreSubcommand: ParsableCommand {
             "cluster \(outcome.clusterName) has \(outcome.memories) memories, everything up to index "
                 + "\(outcome.lastIndex) of the old log; start node \(outcome.nodeID) with: "
                 + "mneme serve --data-dir \(dataDirectory)")
+        print("flags for TLS and keys are not restored: give them again, with --certs for this number and cluster name")
         if outcome.expired > 0 {
             print(
                 "expired already, so that no list or recall shows them: \(outcome.expired) of \(outcome.memories) memories"

@@ -94,6 +94,9 @@ import Testing
             try await yard.until("a warning") { first.text.contains("that it had: failed to read TLS key from") }
             _ = try await client(2, yard).store(note)
             #expect(!first.text.contains("lost the connection"))
+            first.child.send(SIGTERM)
+            #expect(await first.ended() == .code(0))
+            #expect(try await run("restore --from n1 --data-dir new --segment-bytes 9437184", yard).contains("--certs"))
         }
     }
 
