@@ -18,6 +18,8 @@ struct AttemptRace: Sendable {
     private(set) var failures: [EndpointFailure]
     private(set) var mayHaveTakenEffect = false
     private var lasting: [Bool]
+    /// What each endpoint said with its latest 503.
+    private var refusals: [Int: String] = [:]
     private var doubtful: Winner?
     private var waits = 0
     private let eventLoop: any EventLoop
@@ -68,6 +70,12 @@ struct AttemptRace: Sendable {
             case .ended(let index, .failed(let failure, let effect, let isLasting)):
                 asked.remove(index)
                 failures[index] = failure
+                // The end of the call cuts the last attempt short, which must not hide why the node kept refusing.
+                if failure.reason.hasPrefix("503 ") {
+                    refusals[index] = failure.reason
+                } else if let earlier = refusals[index] {
+                    failures[index].reason += "; before that: \(earlier)"
+                }
                 lasting[index] = isLasting
                 mayHaveTakenEffect = mayHaveTakenEffect || effect
                 if index == awaited || lastResort != nil { return lastResort }

@@ -87,6 +87,21 @@ struct MemoryClientTests {
         #expect(!text.contains("may or may not"))
     }
 
+    @Test func `a last attempt that is cut short does not hide the node's reason`() async throws {
+        let answers = Mutex(0)
+        let node = try ScriptedNode { _ in
+            let number = answers.withLock { count -> Int in
+                count += 1
+                return count
+            }
+            return number == 1 ? .json(503, Self.noLeader) : .silence
+        }
+        defer { node.stop() }
+        let client = client([node.endpoint], callMilliseconds: 1000)
+        let error = await #expect(throws: ClientError.self) { try await client.list(MemoryFilter()) }
+        #expect(error?.description.contains("503 no leader") == true)
+    }
+
     @Test func `an endpoint that was not asked in time is listed as such`() async throws {
         let silent = try ScriptedNode { _ in .silence }
         let healthy = try ScriptedNode { _ in .json(201, Self.stored) }
