@@ -76,7 +76,6 @@ extension StoreReader {
         _ match: String, title: String, in namespace: String, among own: QueryParts, limit: Int
     ) throws(StoreError) -> [String] {
         let directory = index.view().directory
-        let reach = namespaces.map { RowFilter($0, directory: directory) }
         let matches = try database.statement(
             "SELECT rowid FROM memories_fts WHERE memories_fts MATCH ?1 ORDER BY rowid DESC")
         defer { matches.reset() }
@@ -86,7 +85,8 @@ extension StoreReader {
         var (shared, read, passed) = ([Int64: Int](), 0, 0)
         while read < Self.recentMatchesMax, passed < Self.passedMatchesMax, try matches.step() {
             let row = matches.int64(0)
-            guard let packed = directory.packed(row), reach?.passes(packed) == true else {
+            guard let packed = directory.packed(row), reaches(directory.namespaces[Int(packed.namespace) - 1].name)
+            else {
                 passed += 1
                 continue
             }
