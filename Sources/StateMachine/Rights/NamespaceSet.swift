@@ -25,18 +25,31 @@ public struct NamespaceSet: Hashable, Sendable {
     }
 }
 
+extension NamespaceSet {
+    /// `contains` as SQL, with a `?` for each of `bounds`.
+    func condition(on column: String) -> String {
+        var choices: [String] = names.map { _ in "\(column) = ?" }
+        for _ in roots { choices.append("(\(column) >= ? AND \(column) < ?)") }
+        return choices.isEmpty ? "0" : "(\(choices.joined(separator: " OR ")))"
+    }
+
+    var bounds: [String] {
+        var texts = names
+        for root in roots { texts += [root + "/", root + "0"] }
+        return texts
+    }
+
+    /// A query of its own has no order to keep, so SQLite answers it from the index of namespaces.
+    func selecting(_ column: String, from table: String) -> String {
+        "SELECT \(column) FROM \(table) WHERE \(condition(on: "namespace"))"
+    }
+}
+
 extension QueryParts {
-    /// `NamespaceSet.contains` as SQL.
     mutating func require(_ column: String, within set: NamespaceSet?) {
         guard let set else { return }
         // The plus keeps SQLite from choosing an index for this, so a query has the same plan for every key.
-        var choices: [String] = set.names.map { _ in "+\(column) = ?" }
-        var texts = set.names
-        for root in set.roots {
-            choices.append("(+\(column) >= ? AND +\(column) < ?)")
-            texts += [root + "/", root + "0"]
-        }
-        require(choices.isEmpty ? "0" : "(\(choices.joined(separator: " OR ")))", with: texts.map { .text($0) })
+        require(set.condition(on: "+" + column), with: set.bounds.map { .text($0) })
     }
 }
 

@@ -96,6 +96,13 @@ extension ApplyContext {
             values.append(.text(textQuery(pattern)))
             conditions.append("row IN (SELECT rowid FROM memories_fts WHERE memories_fts MATCH ?\(values.count))")
         }
+        if let own = admission.namespaces, command.namespace == nil, !isLaterStep {
+            // All writes wait for the first step, which would otherwise read everybody's rows.
+            let listed = "row IN (\(own.selecting("row", from: "memories")))"
+            conditions.append(command.pattern == nil ? listed : own.condition(on: "+namespace"))
+            // A bare `?` takes the number after the highest one before it.
+            for text in own.bounds { values.append(.text(text)) }
+        }
         var table = "memories"
         if let place = terms.step?.place {
             require("row >", .integer(place.row))

@@ -41,6 +41,12 @@ extension ApplyContext {
             values.append(.text(try spelled(namespace)))
             filter += " AND namespace = ?\(values.count)"
         }
+        if let own = admission.namespaces, terms.namespace == nil, !isLaterStep {
+            // All writes wait for the first step, which would otherwise read everybody's rows. The limit is named
+            // because a bare `?` takes the number after the highest one before it.
+            filter += " AND ?1 NOT NULL AND id IN (\(own.selecting("id", from: "archive")))"
+            for text in own.bounds { values.append(.text(text)) }
+        }
         var place = removalPlace
         if isLaterStep {
             // The stream tells what was archived meanwhile. Where it no longer reaches back that far, the time does.

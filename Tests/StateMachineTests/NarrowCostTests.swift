@@ -1,0 +1,52 @@
+/// What a key of few memories costs does not grow with the memories of others.
+import CSQLite
+import Testing
+
+@testable import StateMachine
+
+@Suite struct NarrowCostTests {
+    private static let othersCount = 2_000
+
+    private let test: TestStore
+    private let key = AccessKey(
+        proof: .secret, hash: SHA256Digest.of([2]), agentID: "a", grants: [Grant(.write, in: "ops/**")])
+
+    init() throws {
+        test = try TestStore()
+        let index = test.store.applied().index + 1
+        _ = try test.store.apply([
+            LogCommand(index: index, term: 1, kind: .configuration(featureLevel: FeatureLevel.keys), command: [1])
+        ])
+        var making = envelope(.key(.create(key, isGradual: true)))
+        making.credential = Credential(.shared)
+        try test.apply([making, envelope(.store(storing("own", namespace: "ops/db", priority: 1)))])
+        try test.apply((0..<Self.othersCount).map { envelope(.store(storing("m\($0)"))) })
+    }
+
+    /// The instructions that SQLite has run on this connection since the last call.
+    private static func takeSteps(_ database: Database) -> Int {
+        var steps = 0
+        var next: OpaquePointer? = sqlite3_next_stmt(database.handle, nil)
+        while let statement = next {
+            steps += Int(sqlite3_stmt_status(statement, SQLITE_STMTSTATUS_VM_STEP, 1))
+            next = sqlite3_next_stmt(database.handle, statement)
+        }
+        return steps
+    }
+
+    @Test func `forget and purge read no rows of others`() throws {
+        let writer = try #require(test.store.writerForTests)
+        let forget = ForgetCommand(namespace: nil, tier: .mid, pattern: nil, archives: true, at: time(1))
+        let commands: [Command] = [.forget(forget), .purge(PurgeCommand(archivedBefore: nil))]
+        for command in commands {
+            var narrow = envelope(command)
+            narrow.credential = Credential(.key(key.id))
+            _ = Self.takeSteps(writer.database)
+            let outcomes = try test.apply([narrow])
+            let steps = Self.takeSteps(writer.database)
+            #expect(outcomes == [.counted(1)])
+            #expect(steps < 5 * Self.othersCount)
+            #expect(try test.apply(command) == .counted(Self.othersCount))
+        }
+    }
+}
