@@ -49,4 +49,18 @@ import Testing
             #expect(try test.apply(command) == .counted(Self.othersCount))
         }
     }
+
+    @Test func `lists and counts pass over no rows of others`() throws {
+        let own = NamespaceSet(.read, by: key.grants)
+        let found: [Int] = try test.read { (whole) throws(StoreError) -> [Int] in
+            let reader = whole.confined(to: own)
+            _ = Self.takeSteps(reader.database)
+            let listed = try reader.list(ListQuery(), now: time(1))
+            let names = try reader.namespaceCounts(now: time(1))
+            let stats = try reader.stats(now: time(1))
+            return [listed.count, names.count, stats.total, Self.takeSteps(reader.database)]
+        }
+        #expect(Array(found.prefix(3)) == [1, 1, 1])
+        #expect(found[3] < Self.othersCount)
+    }
 }

@@ -63,8 +63,10 @@ extension StoreReader {
                 .text(prefix + "0"))
         }
         let index = expiredAt == nil ? "memories_namespace_order" : "memories_expiry"
+        let few: String? = expiredAt == nil ? try fewMemories(&parts) : nil
+        let table = few ?? "memories INDEXED BY \(index)"
         let statement = try database.statement(
-            "SELECT namespace, count(*) FROM memories INDEXED BY \(index) \(parts.whereClause) GROUP BY namespace")
+            "SELECT namespace, count(*) FROM \(table) \(parts.whereClause) GROUP BY namespace")
         defer { statement.reset() }
         try statement.bind(parts.arguments)
         var found: [StoreStats.NamespaceCount] = []

@@ -11,8 +11,9 @@ extension StoreReader {
         do {
             var parts = QueryParts()
             parts.requireVisible(from: sight)
+            let table = try fewMemories(&parts) ?? "memories"
             let statement = try database.statement(
-                "SELECT namespace, tier, count(*) FROM memories \(parts.whereClause) GROUP BY 1, 2 ORDER BY 1")
+                "SELECT namespace, tier, count(*) FROM \(table) \(parts.whereClause) GROUP BY 1, 2 ORDER BY 1")
             defer { statement.reset() }
             try statement.bind(parts.arguments)
             while try statement.step() {

@@ -123,9 +123,10 @@ public struct StoreReader {
                 .text(after.updatedAt),
                 .text(after.updatedAt), .text(after.id))
         }
+        let few: String? = query.namespace == nil ? try fewMemories(&parts) : nil
         let statement = try database.statement(
             """
-            SELECT row FROM memories \(parts.whereClause)
+            SELECT row FROM \(few ?? "memories") \(parts.whereClause)
             ORDER BY priority DESC, updated_at DESC, id LIMIT ? OFFSET ?
             """)
         return try rows(

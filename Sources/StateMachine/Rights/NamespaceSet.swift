@@ -63,6 +63,23 @@ extension StoreReader {
 
     public func reaches(_ namespace: String) -> Bool { namespaces?.contains(namespace) ?? true }
 
+    /// Sorting this many rows takes a few milliseconds.
+    private static let fewRowsMax: Int64 = 5_000
+
+    /// Names the rows within reach if they are few, so that a query need not pass over everybody else's.
+    /// - Returns: what it then has to select from.
+    func fewMemories(_ parts: inout QueryParts) throws(StoreError) -> String? {
+        guard let namespaces else { return nil }
+        let own = namespaces.selecting("row", from: "memories")
+        let bounds: [QueryParts.Argument] = namespaces.bounds.map { .text($0) }
+        // Rows that are a large part of the store are soon found in any order.
+        let limit = min(Self.fewRowsMax, rowsEver / 20)
+        let statement = try database.statement("SELECT count(*) FROM (\(own) LIMIT ?)")
+        guard let count = try rows(statement, bounds + [.integer(limit)]).first, count < limit else { return nil }
+        parts.require("memories.row IN (\(own))", with: bounds)
+        return "memories NOT INDEXED"
+    }
+
     /// What is left of a change for this reader; nil when it happened out of its reach.
     public func confined(_ change: Change) throws(StoreError) -> Change? {
         guard namespaces != nil else { return change }
