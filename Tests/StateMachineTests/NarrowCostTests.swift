@@ -63,4 +63,19 @@ import Testing
         #expect(Array(found.prefix(3)) == [1, 1, 1])
         #expect(found[3] < Self.othersCount)
     }
+
+    @Test func `many hidden links make no brief lookup`() throws {
+        for id in ["m0", "m1", "m2"] {
+            let link = LinkKey(sourceID: id, targetID: "own", relation: "related_to")
+            try test.apply(.link(LinkCommand(key: link, at: time(0))))
+        }
+        let own = NamespaceSet(.read, by: key.grants)
+        func links(limit: Int) throws -> [Link]? {
+            try test.read { reader throws(StoreError) in try reader.confined(to: own).fewLinks(of: "own", limit: limit)
+            }
+        }
+        let (many, few) = (try links(limit: 3), try links(limit: 4))
+        #expect(many == nil)
+        #expect(few?.count == 0)
+    }
 }

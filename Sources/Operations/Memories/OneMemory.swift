@@ -9,22 +9,23 @@ extension MemoryOperations {
         id: String, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(memory: Memory, links: [Link])> {
         try check(Validation.id(id))
-        @Sendable func look(_ reader: StoreReader, linksMax: Int) throws(StoreError) -> (MemoryLookup, links: [Link]) {
+        @Sendable func look(_ reader: StoreReader, isFirst: Bool) throws(StoreError) -> (MemoryLookup, links: [Link]?) {
             let found = try reader.lookup(id)
             guard case .found(let memory) = found else { return (found, []) }
-            return (found, try reader.links(of: memory.id, limit: linksMax))
+            if isFirst { return (found, try reader.fewLinks(of: memory.id, limit: Self.briefLinksMax)) }
+            return (found, try reader.links(of: memory.id))
         }
         // A prefix may have to pass over any number of rows that the caller's key cannot read.
         let isBrief = caller.readable == nil || FreshID.isWhole(id)
         var found = try await query("lookup", caller, isBrief: isBrief) { (reader, _) throws(StoreError) in
-            try look(reader, linksMax: Self.briefLinksMax)
+            try look(reader, isFirst: true)
         }
-        if found.value.links.count == Self.briefLinksMax {
+        if found.value.links == nil {
             found = try await read("links", caller, after: found.stamp) { (reader) throws(StoreError) in
-                try look(reader, linksMax: StoreReader.linksMax)
+                try look(reader, isFirst: false)
             }
         }
-        return found.with((try Self.single(found.value.0, id, at: found.stamp), found.value.links))
+        return found.with((try Self.single(found.value.0, id, at: found.stamp), found.value.links ?? []))
     }
 
     /// - Parameter expectedVersion: any other version is a conflict; nil takes whichever there is.

@@ -57,8 +57,6 @@ extension StoreReader {
     /// The links in both directions, oldest first.
     /// - Parameter limit: must be a constant, because each value is a prepared statement of its own.
     public func links(of id: String, limit: Int = StoreReader.linksMax) throws(StoreError) -> [Link] {
-        // Most memories have no links, and the plain query says so for a fraction of the cost.
-        if namespaces != nil, try confined(to: nil).links(of: id, limit: 1).isEmpty { return [] }
         var ends = QueryParts()
         ends.requireVisible(from: sight, ids: ["source_id", "target_id"])
         let visible = ends.conditions.map { " AND " + $0 }.joined()
@@ -76,6 +74,13 @@ extension StoreReader {
         var found: [Link] = []
         while try statement.step() { found.append(Link(statement)) }
         return try withSignatures(found)
+    }
+
+    /// nil when there are as many as `limit`. Hidden links count too, because each would have to be looked at.
+    public func fewLinks(of id: String, limit: Int) throws(StoreError) -> [Link]? {
+        let all = try confined(to: nil).links(of: id, limit: limit)
+        guard all.count < limit else { return nil }
+        return namespaces == nil || all.isEmpty ? all : try links(of: id, limit: limit)
     }
 
     /// Links from a memory by the beginning of their validity; those that ended are among them.
