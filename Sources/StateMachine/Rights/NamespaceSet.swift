@@ -1,5 +1,12 @@
 /// The namespaces in which a key has some right. Wherever a set is optional, nil stands for all namespaces.
 public struct NamespaceSet: Hashable, Sendable {
+    private struct Place: Hashable, Sendable {
+        var bytes: [UInt8]
+        var isSubtree: Bool
+    }
+
+    /// The names as bytes, because a recall asks about every namespace of the store.
+    private var places: [Place] = []
     fileprivate var names: [String] = []
     /// All that lies below these belongs to the set.
     fileprivate var roots: [String] = []
@@ -10,6 +17,7 @@ public struct NamespaceSet: Hashable, Sendable {
             // The store keeps a namespace as it was first typed, with its accents composed or not.
             let spellings = ComposedText.variants(of: grant.root)
             names += spellings
+            for name in spellings { places.append(Place(bytes: Array(name.utf8), isSubtree: grant.isSubtree)) }
             if grant.isSubtree { roots += spellings }
         }
     }
@@ -17,10 +25,14 @@ public struct NamespaceSet: Hashable, Sendable {
     public var isEmpty: Bool { names.isEmpty }
 
     public func contains(_ namespace: String) -> Bool {
-        if names.contains(where: { $0.hasSameBytes(as: namespace) }) { return true }
-        return roots.contains { root in
-            guard namespace.utf8.starts(with: root.utf8) else { return false }
-            return namespace.utf8.dropFirst(root.utf8.count).first == UInt8(ascii: "/")
+        var text = namespace
+        return text.withUTF8 { (name) -> Bool in
+            for place in places where name.count >= place.bytes.count {
+                let end = place.bytes.count
+                let isBelow = place.isSubtree && name.count > end && name[end] == UInt8(ascii: "/")
+                if isBelow || name.count == end, name.starts(with: place.bytes) { return true }
+            }
+            return false
         }
     }
 }
