@@ -140,8 +140,16 @@ extension ApplyContext {
         "governance: '\(namespace)' takes only signed memories"
     }
 
+    private static let mentionSQL = """
+        SELECT 1 FROM standards CROSS JOIN memories ON memories.id COLLATE NOCASE = standards.standard_id
+        WHERE standards.namespace = ?1 AND instr(memories.metadata, 'attested')
+        """
+
     private func demandsSignature(in namespace: String) throws(StoreError) -> Bool {
-        guard meta.hasKeys, origin == nil else { return false }
+        guard meta.hasKeys, origin == nil, standardsCount > 0 else { return false }
+        // Every write asks, on an open cluster too, and most need not have their standard read and parsed again.
+        let mention = try row(Self.mentionSQL, [.text(namespace)]) { _ in true }
+        guard mention != nil else { return false }
         return try policy(of: namespace)?.policy.demandsSignature ?? false
     }
 
