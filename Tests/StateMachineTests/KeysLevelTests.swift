@@ -48,4 +48,14 @@ import Testing
             try test.read { reader throws(StoreError) in try reader.database.integer("SELECT count(*) FROM askers") }
                 == 21)
     }
+
+    @Test func `the oldest key that has ended makes room`() {
+        var ring = KeyRing()
+        for number in UInt8(1)...3 {
+            var made = key
+            (made.hash, made.createdNanoseconds, made.isRevoked) = ([number], Int64(number), number > 1)
+            ring.permits[made.id] = Permit(made)
+        }
+        #expect(ring.oldestEnded(at: 9)?.id == KeyID(hash: [2]))
+    }
 }

@@ -74,8 +74,16 @@ public struct KeyRing: Sendable {
 
     /// Oldest first, in the same order on every node.
     public var keys: [AccessKey] {
-        permits.values.sorted { ($0.key.createdNanoseconds, $0.id.number) < ($1.key.createdNanoseconds, $1.id.number) }
-            .map(\.key)
+        permits.values.sorted(by: Self.isOlder).map(\.key)
+    }
+
+    /// A ring that is full stays so, and apply asks this for every further key.
+    func oldestEnded(at nanoseconds: Int64) -> Permit? {
+        permits.values.filter { !$0.key.isLive(at: nanoseconds) }.min(by: Self.isOlder)
+    }
+
+    private static func isOlder(_ left: Permit, _ right: Permit) -> Bool {
+        (left.key.createdNanoseconds, left.id.number) < (right.key.createdNanoseconds, right.id.number)
     }
 }
 

@@ -104,7 +104,7 @@ extension ApplyContext {
                 return conflict("key \(key.id) exists already")
             }
         } else if keys.permits.count >= KeyCommand.keysMax {
-            guard let ended = keys.keys.first(where: { !$0.isLive(at: entryTime) }) else {
+            guard let ended = keys.oldestEnded(at: entryTime) else {
                 return conflict("a cluster has at most \(KeyCommand.keysMax) keys: revoke one first")
             }
             try remove(.accessKeys, key: [.integer(ended.id.number)])
