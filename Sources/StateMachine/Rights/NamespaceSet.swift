@@ -1,5 +1,12 @@
 /// The namespaces in which a key has some right. Wherever a set is optional, nil stands for all namespaces.
 public struct NamespaceSet: Hashable, Sendable {
+    private struct Place: Hashable, Sendable {
+        var bytes: [UInt8]
+        var isSubtree: Bool
+    }
+
+    /// The names as bytes, because a recall asks about every namespace of the store.
+    private var places: [Place] = []
     fileprivate var names: [String] = []
     /// All that lies below these belongs to the set.
     fileprivate var roots: [String] = []
@@ -10,6 +17,7 @@ public struct NamespaceSet: Hashable, Sendable {
             // The store keeps a namespace as it was first typed, with its accents composed or not.
             let spellings = ComposedText.variants(of: grant.root)
             names += spellings
+            for name in spellings { places.append(Place(bytes: Array(name.utf8), isSubtree: grant.isSubtree)) }
             if grant.isSubtree { roots += spellings }
         }
     }
@@ -17,26 +25,43 @@ public struct NamespaceSet: Hashable, Sendable {
     public var isEmpty: Bool { names.isEmpty }
 
     public func contains(_ namespace: String) -> Bool {
-        if names.contains(where: { $0.hasSameBytes(as: namespace) }) { return true }
-        return roots.contains { root in
-            guard namespace.utf8.starts(with: root.utf8) else { return false }
-            return namespace.utf8.dropFirst(root.utf8.count).first == UInt8(ascii: "/")
+        var text = namespace
+        return text.withUTF8 { (name) -> Bool in
+            for place in places where name.count >= place.bytes.count {
+                let end = place.bytes.count
+                let isBelow = place.isSubtree && name.count > end && name[end] == UInt8(ascii: "/")
+                if isBelow || name.count == end, name.starts(with: place.bytes) { return true }
+            }
+            return false
         }
     }
 }
 
+extension NamespaceSet {
+    /// `contains` as SQL, with a `?` for each of `bounds`.
+    func condition(on column: String) -> String {
+        var choices: [String] = names.map { _ in "\(column) = ?" }
+        for _ in roots { choices.append("(\(column) >= ? AND \(column) < ?)") }
+        return choices.isEmpty ? "0" : "(\(choices.joined(separator: " OR ")))"
+    }
+
+    var bounds: [String] {
+        var texts = names
+        for root in roots { texts += [root + "/", root + "0"] }
+        return texts
+    }
+
+    /// A query of its own has no order to keep, so SQLite answers it from the index of namespaces.
+    func selecting(_ column: String, from table: String) -> String {
+        "SELECT \(column) FROM \(table) WHERE \(condition(on: "namespace"))"
+    }
+}
+
 extension QueryParts {
-    /// `NamespaceSet.contains` as SQL.
     mutating func require(_ column: String, within set: NamespaceSet?) {
         guard let set else { return }
         // The plus keeps SQLite from choosing an index for this, so a query has the same plan for every key.
-        var choices: [String] = set.names.map { _ in "+\(column) = ?" }
-        var texts = set.names
-        for root in set.roots {
-            choices.append("(+\(column) >= ? AND +\(column) < ?)")
-            texts += [root + "/", root + "0"]
-        }
-        require(choices.isEmpty ? "0" : "(\(choices.joined(separator: " OR ")))", with: texts.map { .text($0) })
+        require(set.condition(on: "+" + column), with: set.bounds.map { .text($0) })
     }
 }
 
@@ -49,6 +74,23 @@ extension StoreReader {
     }
 
     public func reaches(_ namespace: String) -> Bool { namespaces?.contains(namespace) ?? true }
+
+    /// Sorting this many rows takes a few milliseconds.
+    private static let fewRowsMax: Int64 = 5_000
+
+    /// Names the rows within reach if they are few, so that a query need not pass over everybody else's.
+    /// - Returns: what it then has to select from.
+    func fewMemories(_ parts: inout QueryParts) throws(StoreError) -> String? {
+        guard let namespaces else { return nil }
+        let own = namespaces.selecting("row", from: "memories")
+        let bounds: [QueryParts.Argument] = namespaces.bounds.map { .text($0) }
+        // Rows that are a large part of the store are soon found in any order.
+        let limit = min(Self.fewRowsMax, rowsEver / 20)
+        let statement = try database.statement("SELECT count(*) FROM (\(own) LIMIT ?)")
+        guard let count = try rows(statement, bounds + [.integer(limit)]).first, count < limit else { return nil }
+        parts.require("memories.row IN (\(own))", with: bounds)
+        return "memories NOT INDEXED"
+    }
 
     /// What is left of a change for this reader; nil when it happened out of its reach.
     public func confined(_ change: Change) throws(StoreError) -> Change? {

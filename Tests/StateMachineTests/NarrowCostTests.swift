@@ -1,0 +1,81 @@
+/// What a key of few memories costs does not grow with the memories of others.
+import CSQLite
+import Testing
+
+@testable import StateMachine
+
+@Suite struct NarrowCostTests {
+    private static let othersCount = 2_000
+
+    private let test: TestStore
+    private let key = AccessKey(
+        proof: .secret, hash: SHA256Digest.of([2]), agentID: "a", grants: [Grant(.write, in: "ops/**")])
+
+    init() throws {
+        test = try TestStore()
+        let index = test.store.applied().index + 1
+        _ = try test.store.apply([
+            LogCommand(index: index, term: 1, kind: .configuration(featureLevel: FeatureLevel.keys), command: [1])
+        ])
+        var making = envelope(.key(.create(key, isGradual: true)))
+        making.credential = Credential(.shared)
+        try test.apply([making, envelope(.store(storing("own", namespace: "ops/db", priority: 1)))])
+        try test.apply((0..<Self.othersCount).map { envelope(.store(storing("m\($0)"))) })
+    }
+
+    /// The instructions that SQLite has run on this connection since the last call.
+    private static func takeSteps(_ database: Database) -> Int {
+        var steps = 0
+        var next: OpaquePointer? = sqlite3_next_stmt(database.handle, nil)
+        while let statement = next {
+            steps += Int(sqlite3_stmt_status(statement, SQLITE_STMTSTATUS_VM_STEP, 1))
+            next = sqlite3_next_stmt(database.handle, statement)
+        }
+        return steps
+    }
+
+    @Test func `forget and purge read no rows of others`() throws {
+        let writer = try #require(test.store.writerForTests)
+        let forget = ForgetCommand(namespace: nil, tier: .mid, pattern: nil, archives: true, at: time(1))
+        let commands: [Command] = [.forget(forget), .purge(PurgeCommand(archivedBefore: nil))]
+        for command in commands {
+            var narrow = envelope(command)
+            narrow.credential = Credential(.key(key.id))
+            _ = Self.takeSteps(writer.database)
+            let outcomes = try test.apply([narrow])
+            let steps = Self.takeSteps(writer.database)
+            #expect(outcomes == [.counted(1)])
+            #expect(steps < 5 * Self.othersCount)
+            #expect(try test.apply(command) == .counted(Self.othersCount))
+        }
+    }
+
+    @Test func `lists and counts pass over no rows of others`() throws {
+        let own = NamespaceSet(.read, by: key.grants)
+        let found: [Int] = try test.read { (whole) throws(StoreError) -> [Int] in
+            let reader = whole.confined(to: own)
+            _ = Self.takeSteps(reader.database)
+            let listed = try reader.list(ListQuery(), now: time(1))
+            let names = try reader.namespaceCounts(now: time(1))
+            let stats = try reader.stats(now: time(1))
+            return [listed.count, names.count, stats.total, Self.takeSteps(reader.database)]
+        }
+        #expect(Array(found.prefix(3)) == [1, 1, 1])
+        #expect(found[3] < Self.othersCount)
+    }
+
+    @Test func `many hidden links make no brief lookup`() throws {
+        for id in ["m0", "m1", "m2"] {
+            let link = LinkKey(sourceID: id, targetID: "own", relation: "related_to")
+            try test.apply(.link(LinkCommand(key: link, at: time(0))))
+        }
+        let own = NamespaceSet(.read, by: key.grants)
+        func links(limit: Int) throws -> [Link]? {
+            try test.read { reader throws(StoreError) in try reader.confined(to: own).fewLinks(of: "own", limit: limit)
+            }
+        }
+        let (many, few) = (try links(limit: 3), try links(limit: 4))
+        #expect(many == nil)
+        #expect(few?.count == 0)
+    }
+}
