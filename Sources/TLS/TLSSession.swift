@@ -49,6 +49,8 @@ final class TLSSession {
         self.output = output
         // The connection frees both with itself.
         SSL_set_bio(pointer, input, output)
+        // The head and the body of a record are then fetched in one step.
+        SSL_set_read_ahead(pointer, 1)
         // Read by `admits` during calls of this object only, and never longer than it lives.
         SSL_set_ex_data(pointer, 0, Unmanaged.passUnretained(self).toOpaque())
         if let host {
@@ -88,7 +90,9 @@ final class TLSSession {
 
     /// Adds what can be decrypted to `plain`, at most one record.
     func read(into plain: inout ByteBuffer) -> Step {
-        ERR_clear_error()
+        // A read that finds nothing costs OpenSSL a buffer, and two of three would be such.
+        guard SSL_has_pending(pointer) == 1 || BIO_ctrl_pending(input) > 0 else { return .needsBytes }
+        Self.clearErrors()
         var result: Int32 = 0
         plain.writeWithUnsafeMutableBytes(minimumWritableBytes: 1) { space in
             result = SSL_read(pointer, space.baseAddress, Int32(min(space.count, Self.recordBytes)))
@@ -99,7 +103,7 @@ final class TLSSession {
 
     /// Encrypts one record of `plain`, which must not be empty.
     func write(_ plain: inout ByteBuffer) -> Step {
-        ERR_clear_error()
+        Self.clearErrors()
         var result: Int32 = 0
         plain.readWithUnsafeReadableBytes { bytes in
             result = SSL_write(pointer, bytes.baseAddress, Int32(min(bytes.count, Self.recordBytes)))
@@ -117,14 +121,15 @@ final class TLSSession {
 
     /// Adds what has to be sent to `bytes`. Also after a failure, when it is the alert that says why.
     func takeOutput(into bytes: inout ByteBuffer) {
-        while true {
-            let pending = BIO_ctrl_pending(output)
-            guard pending > 0 else { return }
-            bytes.writeWithUnsafeMutableBytes(minimumWritableBytes: pending) { space in
-                max(0, Int(BIO_read(output, space.baseAddress, Int32(pending))))
-            }
+        let pending = BIO_ctrl_pending(output)
+        guard pending > 0 else { return }
+        bytes.writeWithUnsafeMutableBytes(minimumWritableBytes: pending) { space in
+            max(0, Int(BIO_read(output, space.baseAddress, Int32(pending))))
         }
     }
+
+    /// Clearing walks every slot of the queue, also of an empty one.
+    private static func clearErrors() { if ERR_peek_error() != 0 { ERR_clear_error() } }
 
     /// Must follow the call that it judges at once.
     private func step(_ result: Int32) -> Step {
