@@ -83,6 +83,7 @@ chaos: harness ## hurt real clusters for five minutes, and check every promise; 
 	@.build/release/mneme-jepsen chaos $(ARGUMENTS)
 
 matrix: harness ## every workload under every mix of faults: an hour; ARGUMENTS='--seconds 20' for less
+	scripts/swift build -c release --product mneme-former-peer
 	@.build/release/mneme-jepsen matrix $(ARGUMENTS)
 
 small-disks: harness ## an hour of chaos for three nodes on disks that hold 2.5 times their data; ARGUMENTS='--seconds 20' for less
