@@ -7,17 +7,13 @@ import Testing
 
 struct MovedSignaturesTests {
     @Test func `what was attested is so in the next cluster`() async throws {
-        let (node, secret) = (try await KeyedNode.closed(), [UInt8](repeating: 7, count: 32))
-        func signed(_ message: [UInt8]) throws -> String {
-            let signature = MemorySignature(signer: "root", bytes: try Ed25519.sign(message, with: secret))
-            return ",'signature':" + signature.json.text
-        }
-        let key = hexadecimal(try Ed25519.publicKey(of: secret))
-        await node.expect(201, "POST /api/v2/signers", "{'public_key':'\(key)'}", by: "root")
-        let signature = try signed(MemorySignature.message(title: "t", namespace: "n", content: "c", tags: []))
+        let node = try await KeyedNode.closed()
+        let key = try await RootSigner.register(on: node)
+        let signature = try RootSigner.field(
+            MemorySignature.message(title: "t", namespace: "n", content: "c", tags: []))
         let id = await node.store(in: "n", signature, by: "root")
         let target = await node.store(in: "m", by: "root")
-        let link = try signed(MemorySignature.message(source: id, target: target, relation: "related_to"))
+        let link = try RootSigner.field(MemorySignature.message(source: id, target: target, relation: "related_to"))
         await node.expect(201, "POST links", "{'source_id':'\(id)','target_id':'\(target)'\(link)}", by: "root")
         await node.expect(201, "POST /api/v2/signers", "{'agent_id':'old','public_key':'\(key)'}", by: "root")
         await node.expect(200, "DELETE /api/v2/signers/old", by: "root")

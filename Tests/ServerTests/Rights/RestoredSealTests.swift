@@ -7,14 +7,10 @@ import Testing
 
 struct RestoredSealTests {
     @Test func `a revoked signer's memory can be restored`() async throws {
-        let (node, secret) = (try await KeyedNode.closed(), [UInt8](repeating: 7, count: 32))
-        func signed(_ message: [UInt8]) throws -> String {
-            let signature = MemorySignature(signer: "root", bytes: try Ed25519.sign(message, with: secret))
-            return ",'signature':" + signature.json.text
-        }
-        let key = hexadecimal(try Ed25519.publicKey(of: secret))
-        await node.expect(201, "POST /api/v2/signers", "{'public_key':'\(key)'}", by: "root")
-        let signature = try signed(MemorySignature.message(title: "t", namespace: "n", content: "c", tags: []))
+        let node = try await KeyedNode.closed()
+        try await RootSigner.register(on: node)
+        let signature = try RootSigner.field(
+            MemorySignature.message(title: "t", namespace: "n", content: "c", tags: []))
         let id = await node.store(in: "n", signature, by: "root")
         await node.expect(
             201, "POST namespaces", "{'namespace':'n','governance':{'write':'any','attested':true}}", by: "root")
