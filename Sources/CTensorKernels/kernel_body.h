@@ -67,9 +67,9 @@ INLINED vec VARIANT(gelu_vector)(vec x) {
 // `rows` is a constant wherever this is inlined. `ahead`, if any, is what will be read next: with few rows it is the
 // weights that a product waits for, so they are fetched into the second-level cache one panel early. Measured: 10 % at
 // 16 tokens, 15 % at 64.
-INLINED void VARIANT(tile)(const int rows, const float *restrict left, size_t left_stride, const float *restrict right,
-                           size_t right_stride, size_t depth, const float *restrict bias, const float *ahead,
-                           float *restrict output, size_t output_stride) {
+INLINED void VARIANT(tile)(const int rows, const float *restrict left, size_t left_stride, size_t left_step,
+                           const float *restrict right, size_t right_stride, size_t depth, const float *restrict bias,
+                           const float *ahead, float *restrict output, size_t output_stride) {
     vec sums[TILE_ROWS][TILE_VECTORS];
 #pragma clang loop unroll(full)
     for (int row = 0; row < rows; row++)
@@ -88,7 +88,7 @@ INLINED void VARIANT(tile)(const int rows, const float *restrict left, size_t le
         }
 #pragma clang loop unroll(full)
         for (int row = 0; row < rows; row++) {
-            vec value = (vec)left[(size_t)row * left_stride + step];
+            vec value = (vec)left[(size_t)row * left_stride + step * left_step];
 #pragma clang loop unroll(full)
             for (int part = 0; part < TILE_VECTORS; part++) sums[row][part] += value * weights[part];
         }
@@ -100,16 +100,18 @@ INLINED void VARIANT(tile)(const int rows, const float *restrict left, size_t le
             VARIANT(store)(output + (size_t)row * output_stride + part * LANES, sums[row][part]);
 }
 
-// One panel of columns for up to TILE_ROWS rows. Inlined with a constant stride where the caller has one.
-INLINED void VARIANT(panel)(size_t rows, const float *left, size_t left_stride, const float *right, size_t right_stride,
-                            size_t depth, const float *bias, const float *ahead, float *output, size_t output_stride) {
-    for (int column = 0; column < MNEME_PANEL_WIDTH; column += TILE_WIDTH) {
+// `columns` columns for up to TILE_ROWS rows. Inlined with constant strides where the caller has them. In `left`, rows
+// are `left_stride` apart and the numbers of a row `left_step`.
+INLINED void VARIANT(panel)(size_t rows, const float *left, size_t left_stride, size_t left_step, const float *right,
+                            const int columns, size_t depth, const float *bias, const float *ahead, float *output,
+                            size_t output_stride) {
+    for (int column = 0; column < columns; column += TILE_WIDTH) {
         const float *shift = bias ? bias + column : bias;
         const float *next = ahead ? ahead + column : ahead;
         switch (rows) {
 #define ROWS_CASE(count)                                                                                               \
     case count:                                                                                                        \
-        VARIANT(tile)(count, left, left_stride, right + column, right_stride, depth, shift, next,                      \
+        VARIANT(tile)(count, left, left_stride, left_step, right + column, columns, depth, shift, next,                \
                       output + column, output_stride);                                                                 \
         break;
             ROWS_CASE(1)
@@ -133,16 +135,13 @@ INLINED void VARIANT(panel)(size_t rows, const float *left, size_t left_stride, 
 
 INLINED void VARIANT(linear_of)(const float *input, size_t rows, const size_t inputs, const float *packed,
                                 const float *bias, size_t outputs, mneme_activation activation, float *output) {
-    // Blocks of nearly equal height: 16 rows as 8 + 8 use the registers better than 12 + 4.
-    size_t blocks = (rows + TILE_ROWS - 1) / TILE_ROWS;
     for (size_t column = 0; column < outputs; column += MNEME_PANEL_WIDTH) {
         const float *weights = packed + column * inputs;
         const float *ahead = column + MNEME_PANEL_WIDTH < outputs ? weights + MNEME_PANEL_WIDTH * inputs : weights;
-        for (size_t block = 0; block < blocks; block++) {
-            size_t first = block * rows / blocks;
-            size_t count = (block + 1) * rows / blocks - first;
+        for (size_t first = 0, count; first < rows; first += count) {
+            count = block_height(rows - first, TILE_ROWS);
             float *target = output + first * outputs + column;
-            VARIANT(panel)(count, input + first * inputs, inputs, weights, MNEME_PANEL_WIDTH, inputs, bias + column,
+            VARIANT(panel)(count, input + first * inputs, inputs, 1, weights, MNEME_PANEL_WIDTH, inputs, bias + column,
                            ahead, target, outputs);
             if (activation != MNEME_ACTIVATION_GELU) continue;
             // While the tile is still in the nearest cache.
@@ -164,61 +163,73 @@ KERNEL void VARIANT(linear)(const float *input, size_t rows, size_t inputs, cons
         VARIANT(linear_of)(input, rows, inputs, packed, bias, outputs, activation, output);
 }
 
-// Turns scores into weights that are not yet divided by their sum, which it returns.
-INLINED float VARIANT(soften)(float *scores, size_t count, size_t padded, float scale) {
-    // Beyond the last token: never read as weights, but part of the vectors below.
-    for (size_t index = count; index < padded; index++) scores[index] = scores[0];
-    vec highest = VARIANT(load)(scores);
-    for (size_t index = LANES; index < padded; index += LANES) {
-        vec value = VARIANT(load)(scores + index);
-        highest = value > highest ? value : highest;
-    }
-    float top = highest[0];
-    for (int lane = 1; lane < LANES; lane++) top = highest[lane] > top ? highest[lane] : top;
-    for (size_t index = 0; index < padded; index += LANES)
-        VARIANT(store)(scores + index, VARIANT(power_of_two)((VARIANT(load)(scores + index) - top) * scale));
-    for (size_t index = count; index < padded; index++) scores[index] = 0;
-    vec totals[SUM_PARTS] = {0};
-    for (size_t index = 0; index < padded; index += SUM_LANES)
-        for (int part = 0; part < SUM_PARTS; part++) totals[part] += VARIANT(load)(scores + index + part * LANES);
-    return VARIANT(sum)(totals);
+// Turns scores[tokens][TILE_WIDTH] into weights, column by column. They are still to be multiplied by `factors`, which
+// gets one over the sum of each column.
+INLINED void VARIANT(soften)(float *scores, size_t tokens, float *factors) {
+    vec highest[TILE_VECTORS], totals[TILE_VECTORS] = {0};
+    for (int part = 0; part < TILE_VECTORS; part++) highest[part] = VARIANT(load)(scores + part * LANES);
+    for (size_t token = 1; token < tokens; token++)
+#pragma clang loop unroll(full)
+        for (int part = 0; part < TILE_VECTORS; part++) {
+            vec value = VARIANT(load)(scores + token * TILE_WIDTH + part * LANES);
+            highest[part] = value > highest[part] ? value : highest[part];
+        }
+    for (size_t token = 0; token < tokens; token++)
+#pragma clang loop unroll(full)
+        for (int part = 0; part < TILE_VECTORS; part++) {
+            float *place = scores + token * TILE_WIDTH + part * LANES;
+            vec weight = VARIANT(power_of_two)(VARIANT(load)(place) - highest[part]);
+            VARIANT(store)(place, weight);
+            totals[part] += weight;
+        }
+    for (int part = 0; part < TILE_VECTORS; part++) VARIANT(store)(factors + part * LANES, 1.0f / totals[part]);
 }
 
-KERNEL void VARIANT(attention)(const float *joined, size_t tokens, size_t heads, float *scratch, float *output) {
-    const size_t width = MNEME_PANEL_WIDTH;
-    const size_t row_length = heads * width;
-    const size_t stride = 3 * row_length;
-    const size_t padded = (tokens + width - 1) / width * width;
-    float *keys = scratch;
-    float *scores = scratch + padded * width;
+// One head for up to TILE_WIDTH queries. Each query has a lane of its own, so that the softmax never sums across lanes.
+INLINED void VARIANT(attend)(const float *queries, size_t count, size_t stride, const float *keys, const float *values,
+                             size_t tokens, float *scores, float *output, size_t output_stride) {
+    enum { width = MNEME_PANEL_WIDTH };
     // log2(e) / sqrt(width): the exponential is one of base two.
     const float scale = 1.44269504088896341f / 5.65685424949238020f;
-    const size_t blocks = (tokens + TILE_ROWS - 1) / TILE_ROWS;
-    for (size_t head = 0; head < heads; head++) {
-        const float *queries = joined + head * width;
-        const float *values = queries + 2 * row_length;
-        for (size_t token = 0; token < padded; token++) {
-            const float *key = queries + row_length + (token < tokens ? token : 0) * stride;
-            float *column = keys + token / width * width * width + token % width;
-            for (size_t index = 0; index < width; index++) column[index * width] = key[index];
+    float columns[width * TILE_WIDTH] __attribute__((aligned(64))), factors[TILE_WIDTH];
+    if (count < TILE_WIDTH) __builtin_memset(columns, 0, sizeof columns);
+    for (size_t query = 0; query < count; query++)
+#pragma clang loop unroll(full)
+        for (int index = 0; index < width; index++)
+            columns[index * TILE_WIDTH + query] = queries[query * stride + index];
+    for (int index = 0; index < width * TILE_WIDTH; index += LANES)
+        VARIANT(store)(columns + index, VARIANT(load)(columns + index) * scale);
+    for (size_t first = 0, rows; first < tokens; first += rows) {
+        rows = block_height(tokens - first, TILE_ROWS);
+        VARIANT(panel)(rows, keys + first * width, width, 1, columns, TILE_WIDTH, width, NULL, NULL,
+                       scores + first * TILE_WIDTH, TILE_WIDTH);
+    }
+    VARIANT(soften)(scores, tokens, factors);
+    for (size_t first = 0, rows; first < count; first += rows) {
+        rows = block_height(count - first, TILE_ROWS);
+        VARIANT(panel)(rows, scores + first, 1, TILE_WIDTH, values, width, tokens, NULL, NULL,
+                       output + first * output_stride, output_stride);
+    }
+    for (size_t query = 0; query < count; query++)
+        for (int index = 0; index < width; index += LANES) {
+            float *place = output + query * output_stride + index;
+            VARIANT(store)(place, VARIANT(load)(place) * factors[query]);
         }
-        for (size_t block = 0; block < blocks; block++) {
-            size_t first = block * tokens / blocks;
-            size_t count = (block + 1) * tokens / blocks - first;
-            for (size_t token = 0; token < padded; token += width)
-                VARIANT(panel)(count, queries + first * stride, stride, keys + token * width, width, width, NULL, NULL,
-                               scores + token, padded);
-            float totals[TILE_ROWS];
-            for (size_t row = 0; row < count; row++)
-                totals[row] = VARIANT(soften)(scores + row * padded, tokens, padded, scale);
-            float *target = output + first * row_length + head * width;
-            VARIANT(panel)(count, scores, padded, values, stride, tokens, NULL, NULL, target, row_length);
-            for (size_t row = 0; row < count; row++)
-                for (size_t index = 0; index < width; index += LANES) {
-                    float *place = target + row * row_length + index;
-                    VARIANT(store)(place, VARIANT(load)(place) * (1.0f / totals[row]));
-                }
+}
+
+KERNEL void VARIANT(attention)(const float *joined, size_t tokens, size_t queries, size_t heads, float *scratch,
+                               float *output) {
+    const size_t width = MNEME_PANEL_WIDTH, row_length = heads * width, stride = 3 * row_length;
+    float *keys = scratch, *values = keys + tokens * width, *scores = values + tokens * width;
+    for (size_t head = 0; head < heads; head++, joined += width, output += width) {
+        // Rows that lie `stride` apart would compete for a few sets of the nearest cache.
+        for (size_t token = 0; token < tokens; token++) {
+            __builtin_memcpy(keys + token * width, joined + token * stride + row_length, width * sizeof(float));
+            __builtin_memcpy(values + token * width, joined + token * stride + 2 * row_length, width * sizeof(float));
         }
+        for (size_t first = 0; first < queries; first += TILE_WIDTH)
+            VARIANT(attend)(joined + first * stride, queries - first < TILE_WIDTH ? queries - first : TILE_WIDTH,
+                            stride, keys, values, tokens, scores, output + first * row_length, row_length);
     }
 }
 

@@ -3,6 +3,12 @@
 
 #define SUM_LANES 16
 
+// How many of the rows that are left go into the next tile. The last two tiles share theirs: 16 rows as 8 + 8 use the
+// registers better than 12 + 4.
+static inline __attribute__((always_inline)) size_t block_height(size_t left, size_t tile_rows) {
+    return left <= tile_rows ? left : left < 2 * tile_rows ? (left + 1) / 2 : tile_rows;
+}
+
 #define SUFFIX portable
 #define VARIANT_NAME "portable"
 #define ATTRIBUTES
@@ -66,9 +72,8 @@ void mneme_pack_weights(const float *weights, size_t outputs, size_t inputs, flo
 }
 
 size_t mneme_attention_scratch_count(size_t tokens) {
-    size_t padded = (tokens + MNEME_PANEL_WIDTH - 1) / MNEME_PANEL_WIDTH * MNEME_PANEL_WIDTH;
-    // The keys of one head, transposed, and the scores of the tallest block of any variant.
-    return padded * (MNEME_PANEL_WIDTH + 12);
+    // The keys and the values of one head, and the scores of the widest tile of any variant.
+    return tokens * 3 * MNEME_PANEL_WIDTH;
 }
 
 #include "integer_variants.h"

@@ -3,7 +3,7 @@
 /// These messages are logged, so they never contain a text that was to be embedded.
 
 public struct EmbeddingError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// Path of the file that is at fault.
+    /// Path of the file that is at fault, or the name of the environment variable.
     public var file: String
     /// What is wrong with it.
     public var message: String

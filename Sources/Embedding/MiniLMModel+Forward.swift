@@ -67,9 +67,9 @@ extension MiniLMModel {
     ) -> UnsafePointer<Float> {
         let count = lookUp(texts, secondSegmentStart: secondSegmentStart, scratch: scratch)
         for (index, layer) in layers.enumerated() {
-            attend(texts, count, in: layer, scratch: scratch)
-            // After the last attention no token looks at another, so the others can be dropped: an eighth of the work.
+            // In the last layer the other tokens are only looked at, and then dropped: an eighth of the work.
             let isLast = index == layers.count - 1
+            attend(texts, count, in: layer, firstTokensOnly: isLast, scratch: scratch)
             if isLast { keepFirstRows(of: texts, scratch: scratch) }
             finish(layer, rows: isLast ? texts.count : count, scratch: scratch)
         }
@@ -99,13 +99,16 @@ extension MiniLMModel {
     }
 
     /// Leaves the attention's output in `change`.
-    private func attend(_ texts: ArraySlice<[Int32]>, _ count: Int, in layer: Layer, scratch: MiniLMScratch) {
+    private func attend(
+        _ texts: ArraySlice<[Int32]>, _ count: Int, in layer: Layer, firstTokensOnly: Bool = false,
+        scratch: MiniLMScratch
+    ) {
         apply(layer.joined, to: scratch.state, count, width, 3 * width, into: scratch.wide, scratch)
         var offset = 0
         for text in texts {
             kernels.attention(
-                scratch.wide + offset * 3 * width, text.count, MiniLMModel.headCount, scratch.attention,
-                scratch.change + offset * width)
+                scratch.wide + offset * 3 * width, text.count, firstTokensOnly ? 1 : text.count, MiniLMModel.headCount,
+                scratch.attention, scratch.change + offset * width)
             offset += text.count
         }
     }

@@ -74,6 +74,11 @@ final class MiniLMModel: @unchecked Sendable {
         self.file = file
         arena = loader.arena
     }
+
+    /// The instruction set and the kind of numbers, such as "AVX2, 8 bits".
+    var kernelName: String {
+        integers.map { String(cString: $0.name) + ", 8 bits" } ?? String(cString: kernels.name) + ", floats"
+    }
 }
 
 /// Reads tensors by name and packs the matrices.
@@ -143,8 +148,8 @@ private struct MiniLMLoader {
             bias += try tensor("\(name).bias", [outputs])
         }
         let packed = arena.take(Self.packedCount(bias.count, inputs, isRounded: integers != nil))
-        if let integers {
-            mneme_round_weights(weights, bias.count, inputs, integers.weight_max, packed)
+        if var integers {
+            mneme_round_weights(&integers, weights, bias.count, inputs, packed)
         } else {
             mneme_pack_weights(weights, bias.count, inputs, packed)
         }

@@ -2,6 +2,9 @@
 ///
 /// A call computes on its caller's thread and starts no other, so the caller controls parallelism. Different models
 /// must have different tags, because their vectors cannot be compared.
+///
+/// The products are in 8-bit integers where the processor has instructions for that. The tag is the same with all
+/// kernels, because their vectors are all close to those of floats (`IntegerParityTests`).
 
 /// Text in, token ids out, between the model's first and last token.
 protocol Tokenizer: Sendable {
@@ -30,7 +33,7 @@ public final class TextEmbedder: Sendable {
     /// Which model the weights are; nil for any other training of the architecture, which is taken for English.
     public let known: KnownModel?
 
-    /// The instruction set in use, for the log: "AVX-512", "AVX2", "NEON" or "portable".
+    /// The instruction set and the kind of numbers, for the log: "AVX2, 8 bits" or "NEON, floats", for example.
     public let kernelName: String
 
     private let tokenizer: any Tokenizer
@@ -42,10 +45,12 @@ public final class TextEmbedder: Sendable {
     /// - Parameter directory: holds `model.safetensors` and the vocabulary that belongs to it.
     /// - Throws: names the file that is missing or wrong.
     public convenience init(directory: String) throws(EmbeddingError) {
-        try self.init(directory: directory, kernels: Kernels.fastest)
+        let integers = try IntegerKernels.chosen()
+        try self.init(directory: directory, kernels: integers?.floats ?? .fastest, integers: integers)
     }
 
-    convenience init(directory: String, kernels: Kernels) throws(EmbeddingError) {
+    /// - Parameter integers: nil computes in floats, which tests hold the integers to.
+    convenience init(directory: String, kernels: Kernels, integers: IntegerKernels? = nil) throws(EmbeddingError) {
         let file = try ModelFile(path: "\(directory)/\(TextEmbedder.weightsName)")
         let hash = try file.contentHash().hexadecimal
         let known = KnownModel.all.first { $0.weights.sha256 == hash }
@@ -58,13 +63,15 @@ public final class TextEmbedder: Sendable {
         } else {
             tokenizer = try WordPiece(directory: directory)
         }
-        try self.init(file: file, hash: hash, known: known, tokenizer: tokenizer, kernels: kernels)
+        try self.init(file: file, hash: hash, known: known, tokenizer: tokenizer, kernels: kernels, integers: integers)
     }
 
     init(
-        file: ModelFile, hash: String, known: KnownModel?, tokenizer: any Tokenizer, kernels: Kernels
+        file: ModelFile, hash: String, known: KnownModel?, tokenizer: any Tokenizer, kernels: Kernels,
+        integers: IntegerKernels? = nil
     ) throws(EmbeddingError) {
-        let model = try MiniLMModel(file: file, tokenCount: tokenizer.vocabularyCount, kernels: kernels.table)
+        let model = try MiniLMModel(
+            file: file, tokenCount: tokenizer.vocabularyCount, kernels: kernels.table, integers: integers?.table)
         let prefixes = known?.prefixes ?? (question: "", text: "")
         if known?.hasCommonDirection == true {
             let texts = CommonDirection.texts.flatMap { [prefixes.question + $0, prefixes.text + $0] }
@@ -73,7 +80,7 @@ public final class TextEmbedder: Sendable {
             common = nil
         }
         modelTag = "\(known?.name ?? "all-MiniLM-L\(model.layers.count)-v2")@\(hash.prefix(8))"
-        kernelName = kernels.name
+        kernelName = model.kernelName
         self.model = model
         self.prefixes = prefixes
         self.known = known
@@ -84,7 +91,7 @@ public final class TextEmbedder: Sendable {
     public func embed(_ text: String) -> [Float] { embed([text])[0] }
 
     /// The same vectors as one by one, bit for bit, in the same order. Short texts share passes, which spares reading
-    /// the weights once per text: several times faster for texts of a few words.
+    /// the weights once per text.
     public func embed(_ texts: [String]) -> [[Float]] {
         plainVectors(of: texts.map { prefixes.text + $0 }).map { common?.removed(from: $0) ?? $0 }
     }

@@ -1,7 +1,8 @@
 /// Reads a question and a text together and says how well the text answers: a cross-encoder.
 ///
 /// The network is the embedder's, with one output on top of the first token. It runs for every candidate of a recall,
-/// so its matrices are rounded to 8 bits. A call computes on its caller's thread and starts no other.
+/// and a logit is used once, so it takes the coarse integer kernels. A call computes on its caller's thread and starts
+/// no other.
 import CTensorKernels
 
 #if canImport(Glibc)
@@ -18,7 +19,7 @@ public final class TextReranker: Sendable {
 
     /// The repository of a known model; for other weights `custom@` and the first digits of their SHA-256.
     public let name: String
-    /// The instruction set of its products, for the log.
+    /// The instruction set and the kind of numbers, for the log.
     public let kernelName: String
 
     private let tokenizer: WordPiece
@@ -32,7 +33,7 @@ public final class TextReranker: Sendable {
     public convenience init(directory: String) throws(EmbeddingError) {
         try self.init(
             file: ModelFile(path: "\(directory)/\(TextEmbedder.weightsName)"),
-            tokenizer: WordPiece(directory: directory), integers: IntegerKernels.available.first)
+            tokenizer: WordPiece(directory: directory), integers: IntegerKernels.chosen()?.coarse)
     }
 
     /// - Parameter integers: nil computes in floats, which tests hold the integers to.
@@ -50,11 +51,11 @@ public final class TextReranker: Sendable {
             outputBias: try file.tensor("classifier.bias", shape: [1])[0]
         )
         model = try MiniLMModel(
-            file: file, prefix: "bert.", tokenCount: tokenizer.vocabularyCount, kernels: Kernels.fastest.table,
-            integers: integers?.table)
+            file: file, prefix: "bert.", tokenCount: tokenizer.vocabularyCount,
+            kernels: (integers?.floats ?? .fastest).table, integers: integers?.table)
         let hash = try file.contentHash().hexadecimal
         name = KnownModel.all.first { $0.weights.sha256 == hash }?.repository ?? "custom@\(hash.prefix(8))"
-        kernelName = integers?.name ?? Kernels.fastest.name
+        kernelName = model.kernelName
         self.tokenizer = tokenizer
     }
 

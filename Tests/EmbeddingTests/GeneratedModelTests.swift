@@ -88,7 +88,7 @@ extension TextReranker {
             return vector
         }
         let exact = try vector(nil)
-        for integers in IntegerKernels.available {
+        for integers in IntegerKernels.all {
             let rounded = try vector(integers)
             #expect(rounded != exact && cosine(rounded, exact) >= 0.999, "\(integers.name)")
         }
@@ -110,38 +110,5 @@ extension TextReranker {
             try TextReranker(file: Self.embedderFile.get(), tokenizer: Self.tokenizer(), integers: nil)
         }
         #expect(error?.message.contains("is no reranker") == true)
-    }
-
-    /// Inputs on the 256 levels and weights that are integers lose nothing by rounding, so any error is the kernel's. The
-    /// first row and column are as large as they can be, which is where a sum in 16 bits would saturate.
-    @Test func `the integer product is exact for every number of rows`() {
-        let (inputs, outputs) = (48, 64)
-        for kernels in IntegerKernels.available {
-            let top = Float(kernels.table.weight_max)
-            let weights = KernelTests.numbers(outputs * inputs, seed: 1).enumerated().map {
-                $0 < inputs || $0 % inputs == 0 ? top : ($1 * top).rounded()
-            }
-            var packed = [Float](repeating: 0, count: mneme_rounded_byte_count(outputs, inputs) / 4)
-            mneme_round_weights(weights, outputs, inputs, kernels.table.weight_max, &packed)
-            let bias = (0..<outputs).map(Float.init)
-            for rows in 1...17 {
-                let input = KernelTests.numbers(rows * inputs, seed: UInt64(rows)).enumerated().map {
-                    index, value -> Float in
-                    if index % inputs == 0 { return -100 }
-                    return index < inputs || index % inputs == 1 ? 155 : (value * 100).rounded()
-                }
-                var scratch = [Float](repeating: 0, count: mneme_levels_byte_count(rows, inputs) / 4)
-                var output = [Float](repeating: .nan, count: rows * outputs)
-                kernels.table.linear(
-                    input, rows, inputs, packed, bias, outputs, MNEME_ACTIVATION_NONE, &scratch, &output)
-                let expected = output.indices.map { place -> Float in
-                    let (row, column) = place.quotientAndRemainder(dividingBy: outputs)
-                    var sum = bias[column]
-                    for step in 0..<inputs { sum += input[row * inputs + step] * weights[column * inputs + step] }
-                    return sum
-                }
-                #expect(output == expected, "\(kernels.name), \(rows) rows")
-            }
-        }
     }
 }

@@ -81,7 +81,11 @@ struct KernelTests {
         for kernels in Kernels.available {
             var output = [Float](repeating: 77, count: tokens * heads * 32 + 32)
             var scratch = [Float](repeating: .nan, count: mneme_attention_scratch_count(tokens))
-            kernels.table.attention(joined, tokens, heads, &scratch, &output)
+            kernels.table.attention(joined, tokens, 1, heads, &scratch, &output)
+            let first = output.prefix(heads * 32)
+            #expect(output.dropFirst(heads * 32).allSatisfy { $0 == 77 })
+            kernels.table.attention(joined, tokens, tokens, heads, &scratch, &output)
+            #expect(output.starts(with: first))
             for token in 0..<tokens {
                 let head = token % heads
                 let scores = (0..<tokens).map { other in

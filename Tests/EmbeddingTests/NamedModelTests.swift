@@ -28,13 +28,12 @@ import Testing
     }
 
     @Test(.enabled(if: folder(.defaultReranker) != nil, ModelDirectory.explanation))
-    func `the reranker's logits are those of PyTorch: within 0.001 in floats, within 0.3 in integers`() throws {
+    func `the reranker's logits are those of PyTorch: within 0.001 in floats, within 0.2 in integers`() throws {
         let folder = try #require(Self.folder(.defaultReranker))
         let (file, tokenizer) = try (ModelFile(path: folder + "/model.safetensors"), WordPiece(directory: folder))
         let rows = try Self.rows(.defaultReranker)
         #expect(rows.count == 16)
-        // The portable variant has the weights of AVX2, and takes minutes without optimisation.
-        for integers in [nil] + IntegerKernels.available.dropLast().map(Optional.some) {
+        for integers in [nil] + IntegerKernels.available.map({ Optional($0.coarse) }) {
             let reranker = try TextReranker(file: file, tokenizer: tokenizer, integers: integers)
             #expect(reranker.name == "cross-encoder/ms-marco-MiniLM-L6-v2")
             var worst = 0.0
@@ -43,13 +42,13 @@ import Testing
                 worst = max(worst, abs(Double(logit) - (try #require(row["logit"]?.doubleValue))))
             }
             print("greatest error of a logit: \(worst), with \(integers?.name ?? "floats")")
-            #expect(worst < (integers == nil ? 0.001 : 0.3))
+            #expect(worst < (integers == nil ? 0.001 : 0.2))
         }
     }
 
     @Test(.enabled(if: !embedders.isEmpty, ModelDirectory.explanation), .serialized, arguments: embedders)
     func `an embedder has the ids of its tokeniser and the vectors of PyTorch`(model: KnownModel) throws {
-        let embedder = try TextEmbedder(directory: #require(Self.folder(model)))
+        let embedder = try TextEmbedder(directory: #require(Self.folder(model)), kernels: .fastest)
         #expect(embedder.modelTag == "\(model.name)@\(model.weights.sha256.prefix(8))")
         let rows = try Self.rows(model)
         #expect(rows.count >= 3)

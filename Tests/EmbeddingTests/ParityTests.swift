@@ -18,9 +18,9 @@ struct ParityTests {
         #endif
     }
 
-    @Test("cosine of at least 0.99999 to the reference, and length one, for every sentence")
+    @Test("in floats a cosine of at least 0.99999 to the reference, and length one, for every sentence")
     func reference() throws {
-        let embedder = try ModelDirectory.embedder()
+        let embedder = try TextEmbedder(directory: ModelDirectory.path, kernels: .fastest)
         let references = try ParityTests.references()
         #expect(references.count >= 150)
         var least = 1.0

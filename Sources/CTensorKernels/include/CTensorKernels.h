@@ -12,10 +12,16 @@ extern "C" {
 /// Columns per panel of packed weights; also the width of an attention head. The same for every variant.
 #define MNEME_PANEL_WIDTH 32
 
+/// The product in integers rotates its inputs in blocks of so many.
+#define MNEME_ROTATION_WIDTH 128
+
+/// The most inputs that the product in integers takes.
+#define MNEME_INPUTS_MAX 1536
+
 /// What is done to a product after the bias was added.
 typedef enum mneme_activation {
     MNEME_ACTIVATION_NONE = 0,
-    /// x * Phi(x) with the exact normal distribution (not the tanh approximation), within 1e-6.
+    /// x * Phi(x) with the exact normal distribution (not the tanh approximation), within 1e-6; in integers 3e-5.
     MNEME_ACTIVATION_GELU = 1,
 } mneme_activation;
 
@@ -29,10 +35,11 @@ typedef struct mneme_kernels {
                             const float *_Nonnull bias, size_t outputs, mneme_activation activation,
                             float *_Nonnull output);
 
-    /// Attention of all tokens of one text to each other. `joined` is [tokens][3][heads][panel width]: queries, keys,
-    /// values; `output` is [tokens][heads][panel width]. `scratch` holds mneme_attention_scratch_count(tokens) floats.
-    void (*_Nonnull attention)(const float *_Nonnull joined, size_t tokens, size_t heads, float *_Nonnull scratch,
-                               float *_Nonnull output);
+    /// Attention of the first `queries` tokens of one text to all of its tokens. `joined` is
+    /// [tokens][3][heads][panel width]: queries, keys, values; `output` is [queries][heads][panel width]. `scratch`
+    /// holds mneme_attention_scratch_count(tokens) floats.
+    void (*_Nonnull attention)(const float *_Nonnull joined, size_t tokens, size_t queries, size_t heads,
+                               float *_Nonnull scratch, float *_Nonnull output);
 
     /// output = layer norm of (left + right), row by row. `output` may be `left` or `right`. `width`: a multiple of 16.
     void (*_Nonnull add_normalize)(const float *_Nonnull left, const float *_Nonnull right, size_t rows, size_t width,
@@ -60,24 +67,33 @@ size_t mneme_attention_scratch_count(size_t tokens);
 typedef struct mneme_integer_kernels {
     const char *_Nonnull name;
 
-    /// The weights that it multiplies without overflow: 127, or 63 where two products are added in 16 bits.
-    int weight_max;
+    /// The float kernels of the same instruction set.
+    const mneme_kernels *_Nonnull floats;
 
-    /// As the `linear` of floats, with every row of `input` rounded to 256 levels. `inputs`: a multiple of 16.
-    /// `packed` comes from mneme_round_weights; `scratch` holds mneme_levels_byte_count(rows, inputs) bytes. Both are
-    /// aligned like floats.
+    /// How many products it adds in 16 bits; 1 if it adds in 32 bits only. The more, the coarser its weights.
+    int narrow_count;
+
+    /// A variant for the same instruction set that is faster and has coarser weights, if there is one.
+    const struct mneme_integer_kernels *_Nullable coarser;
+
+    /// As the `linear` of floats, with every row of `input` rotated and rounded to 256 levels. `inputs`: a multiple of
+    /// the rotation's width, at most MNEME_INPUTS_MAX. `packed` comes from mneme_round_weights for this variant;
+    /// `scratch` holds mneme_levels_byte_count(rows, inputs) bytes. Both are aligned like floats.
     void (*_Nonnull linear)(const float *_Nonnull input, size_t rows, size_t inputs, const void *_Nonnull packed,
                             const float *_Nonnull bias, size_t outputs, mneme_activation activation,
                             void *_Nonnull scratch, float *_Nonnull output);
+
+    /// The rotation that `linear` applies to a row. It also stretches, by the root of its width.
+    void (*_Nonnull rotate)(const float *_Nonnull row, size_t count, float *_Nonnull output);
 } mneme_integer_kernels;
 
-/// The variants this processor can run, fastest first; nil after the last one. Index 0 always exists.
+/// The variants this processor can run, fastest first; nil after the last one. There may be none.
 const mneme_integer_kernels *_Nullable mneme_integer_kernels_at(size_t index);
 
-/// Rounds row-major weights [outputs][inputs] to integers within +-weight_max, with a scale for each output, and packs
-/// them into panels of mneme_rounded_byte_count(outputs, inputs) bytes in all.
-void mneme_round_weights(const float *_Nonnull weights, size_t outputs, size_t inputs, int weight_max,
-                         void *_Nonnull packed);
+/// Rotates row-major weights [outputs][inputs], rounds them to 8 bits with a scale for each output, and packs them into
+/// panels of mneme_rounded_byte_count(outputs, inputs) bytes in all.
+void mneme_round_weights(const mneme_integer_kernels *_Nonnull kernels, const float *_Nonnull weights, size_t outputs,
+                         size_t inputs, void *_Nonnull packed);
 
 size_t mneme_rounded_byte_count(size_t outputs, size_t inputs);
 size_t mneme_levels_byte_count(size_t rows, size_t inputs);

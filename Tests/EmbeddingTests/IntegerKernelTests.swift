@@ -1,0 +1,110 @@
+/// The product in 8-bit integers, in every variant that this processor can run.
+import CTensorKernels
+import Testing
+
+@testable import Embedding
+
+extension IntegerKernels {
+    /// The coarse ones too.
+    static var all: [IntegerKernels] { available + available.filter { $0.table.coarser != nil }.map(\.coarse) }
+
+    fileprivate func rotated(_ rows: [Float]) -> [Float] {
+        var output = rows
+        table.rotate(rows, rows.count, &output)
+        return output
+    }
+
+    /// What the rotation turns into `rows`. Its matrix is a symmetric one times signs, and the signs are its first row.
+    fileprivate func unrotated(_ rows: [Float]) -> [Float] {
+        let width = Int(MNEME_ROTATION_WIDTH)
+        let signs = (0..<width).map { place in rotated((0..<width).map { $0 == place ? 1 : 0 })[0] }
+        func signed(_ values: [Float]) -> [Float] { values.indices.map { values[$0] * signs[$0 % width] } }
+        return signed(rotated(signed(rows))).map { $0 / Float(width) }
+    }
+
+    fileprivate func product(
+        _ input: [Float], _ weights: [Float], bias: [Float], _ activation: mneme_activation = MNEME_ACTIVATION_NONE
+    ) -> [Float] {
+        let (outputs, inputs) = (bias.count, weights.count / bias.count)
+        let rows = input.count / inputs
+        var table = table
+        var packed = [Float](repeating: 0, count: mneme_rounded_byte_count(outputs, inputs) / 4)
+        mneme_round_weights(&table, weights, outputs, inputs, &packed)
+        var scratch = [Float](repeating: 0, count: mneme_levels_byte_count(rows, inputs) / 4)
+        var output = [Float](repeating: 77, count: rows * outputs + 32)
+        table.linear(input, rows, inputs, packed, bias, outputs, activation, &scratch, &output)
+        #expect(output.suffix(32).allSatisfy { $0 == 77 }, "\(name) wrote beyond its output")
+        return output.dropLast(32)
+    }
+}
+
+@Suite struct IntegerKernelTests {
+    private static let (inputs, outputs) = (256, 64)
+
+    private static func exactProduct(_ input: [Float], _ weights: [Float]) -> [Double] {
+        (0..<input.count / inputs * outputs).map { place in
+            let (row, column) = place.quotientAndRemainder(dividingBy: outputs)
+            var sum = 0.0
+            for step in 0..<inputs { sum += Double(input[row * inputs + step] * weights[column * inputs + step]) }
+            return sum
+        }
+    }
+
+    /// Inputs that rotate onto the 256 levels and weights that rotate onto integers lose nothing by rounding, so any
+    /// error is the kernel's.
+    @Test func `the product is exact for every number of rows`() {
+        let (inputs, outputs) = (Self.inputs, Self.outputs)
+        let levels = KernelTests.numbers(17 * inputs, seed: 2).enumerated().map { index, value -> Float in
+            index % inputs < 2 ? [-100, 155][index % inputs] : (value * 100).rounded()
+        }
+        for kernels in IntegerKernels.all {
+            // One weight of each column fills a sum of 16 bits by itself, which makes the unit 1.
+            let top = Float(128 - (kernels.table.narrow_count + 1) / 2)
+            let integers = KernelTests.numbers(outputs * inputs, seed: 1).enumerated().map { index, value -> Float in
+                index % inputs == 0 ? top : index % inputs < 16 ? 0 : (value * 15).rounded()
+            }
+            let expected = Self.exactProduct(levels, integers).enumerated().map {
+                Float($1) / 128 + Float($0 % outputs)
+            }
+            let (input, weights) = (kernels.unrotated(levels), kernels.unrotated(integers))
+            for rows in 1...17 {
+                let output = kernels.product(
+                    Array(input.prefix(rows * inputs)), weights, bias: (0..<outputs).map(Float.init))
+                #expect(output == Array(expected.prefix(rows * outputs)), "\(kernels.name), \(rows) rows")
+            }
+        }
+    }
+
+    @Test func `the highest levels times equal weights overflow no sum`() {
+        let levels = (0..<Self.inputs).map { $0 == 0 ? Float(0) : 255 }
+        let integers = (0..<Self.outputs * Self.inputs).map { $0 / Self.inputs % 2 == 0 ? Float(1) : -1 }
+        let expected = Self.exactProduct(levels, integers).map { $0 / 128 }
+        for kernels in IntegerKernels.all {
+            let output = kernels.product(
+                kernels.unrotated(levels), kernels.unrotated(integers), bias: Array(repeating: 0, count: Self.outputs))
+            #expect(zip(output, expected).allSatisfy { abs(Double($0) / $1 - 1) < 0.04 }, "\(kernels.name)")
+        }
+    }
+
+    @Test func `GELU is within 3e-5, also far out`() {
+        let places = Array((0..<1_020).map { Float($0 - 510) / 64 }) + [-1e30, -100, 100, 1e30]
+        for kernels in IntegerKernels.all {
+            let zeros = [Float](repeating: 0, count: 128 * places.count)
+            let values = kernels.product(Array(zeros.prefix(128)), zeros, bias: places, MNEME_ACTIVATION_GELU)
+            for (x, y) in zip(places, values) {
+                #expect(abs(Double(y) - KernelTests.gelu(Double(x))) <= 3e-5, "\(kernels.name) \(x)")
+            }
+        }
+    }
+
+    @Test func `kernels are chosen by their name as people type it, and a wrong name lists the right ones`() throws {
+        #expect(try IntegerKernels.named(" ")?.name == IntegerKernels.available.first?.name)
+        #expect(try IntegerKernels.named("Floats\n") == nil)
+        for kernels in IntegerKernels.available {
+            let typed = String(kernels.name.lowercased().map { $0 == " " ? "_" : $0 })
+            #expect(try IntegerKernels.named(typed)?.name == kernels.name)
+        }
+        let error = #expect(throws: EmbeddingError.self) { try IntegerKernels.named("mmx") }
+        #expect(error?.description.hasPrefix("MNEME_KERNELS: is 'mmx'; unset it, or choose among ") == true)
+    }
+}
