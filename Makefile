@@ -27,6 +27,7 @@ PACKING_PACKAGES := dpkg-dev python3 ca-certificates libicu-dev
 TRYING_PACKAGES := debootstrap systemd-container skopeo umoci procps dnsmasq-base iproute2 python3-yaml
 # The cache that the models are fetched into and packed from, or "none".
 PACKED_MODEL ?= .build/packed
+MULTILINGUAL_MODEL := paraphrase-multilingual-MiniLM-L12-v2
 # Passed on to the run over the mutants.
 MUTANT_ARGUMENTS ?= --trials 3
 
@@ -85,9 +86,16 @@ bench: build ## measure three nodes beside a three-node etcd, and the vector ind
 model: build ## fetch the embedding model and the reranker from huggingface.co; MODELS=e5-small-v2 for others
 	@$(RELEASE) model fetch $(MODELS)
 
-eval: build model ## ask questions with known answers, for each ranking, before and after use
+eval: build model ## ask questions with known answers, for each ranking, before and after use; ARGUMENTS=--quick
 	scripts/swift build -c release --product mneme-eval
 	@.build/release/mneme-eval --serve $(RELEASE) $(ARGUMENTS)
+
+.PHONY: eval-languages
+eval-languages: build ## the same questions in eleven languages and across two, with the multilingual model (476 MB)
+	@$(RELEASE) model fetch $(MULTILINGUAL_MODEL)
+	scripts/swift build -c release --product mneme-eval
+	@MNEME_MODEL=$(MULTILINGUAL_MODEL) .build/release/mneme-eval --serve $(RELEASE) --languages \
+	    --modes keyword,vector,default --rounds 0 $(ARGUMENTS)
 
 harness: build ## build mneme-jepsen, which breaks real clusters, and what it needs
 	scripts/swift build -c release --product mneme-jepsen

@@ -264,7 +264,7 @@ let package = Package(
             dependencies: [
                 "Client", "JSON", "ClusterTools", .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
-            path: "bench/eval"),
+            path: "bench/eval", exclude: ["texts"]),
         // The vector index alone, for the comparison with other libraries.
         .executableTarget(name: "ann-bench", dependencies: ["VectorIndex", "Embedding"], path: "bench/ann/ann-bench"),
 

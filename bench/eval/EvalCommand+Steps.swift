@@ -18,10 +18,17 @@ extension EvalCommand {
         guard let split = WordSplit(rawValue: split), let endDay = EvalCommand.day(until) else {
             throw EvalError("the arguments were not validated")
         }
-        let sizes = SetGenerator.Sizes(memoriesMin: memories, questionsPerKind: questionsPerKind)
-        let product = SetGenerator(seed: seed, split: split, sizes: sizes, endDay: endDay).product()
-        let set = product.set
+        let sizes = SetGenerator.Sizes(
+            memoriesMin: memories, questionsPerKind: questionsPerKind, conversations: conversations)
+        let generator = SetGenerator(seed: seed, split: split, sizes: sizes, endDay: endDay)
+        let product = try languages ? generator.translations() : generator.product()
+        var set = product.set
+        // The diary is left out of the fingerprint, because it moves with the day.
         let fingerprint = set.fingerprint
+        let today = Int(Date().timeIntervalSince1970) / CalendarTime.secondsPerDay
+        if !languages { set.append(Diary.labelled(today: today, Draw(seed: seed, split: split))) }
+        let asked = kindList
+        set.questions.removeAll { !asked.contains($0.kind) }
         let namespaces = Set(set.memories.map(\.namespace)).count
         print(
             "set: seed \(seed), words \(split.rawValue), \(set.memories.count) memories in \(namespaces) namespaces, "
@@ -32,10 +39,11 @@ extension EvalCommand {
         var counts = JSONObject()
         for kind in QuestionKind.allCases {
             let questions = set.questions(of: kind)
+            if questions.isEmpty { continue }
             counts[kind.rawValue] = .integer(Int64(questions.count))
             let evidence = Double(questions.map(\.evidence.count).reduce(0, +)) / Double(max(1, questions.count))
             table.add([
-                kind.rawValue, "\(questions.count)", "\(product.candidates[kind] ?? 0)",
+                kind.rawValue, "\(questions.count)", "\(product.candidates[kind] ?? questions.count)",
                 "\(questions.filter { $0.namespace == nil }.count)", String(format: "%.2f", evidence),
             ])
         }
@@ -56,7 +64,8 @@ extension EvalCommand {
     /// On the node that was named, or on one of our own, which ends whatever happens.
     func evaluate(_ made: MadeSet) async throws {
         if let serve {
-            let node = try await ServedNode.start(executable: serve)
+            let node = try await ServedNode.start(
+                executable: serve, flags: serveFlags.split(separator: " ").map(String.init))
             do {
                 try await evaluate(made, at: node.endpoint)
             } catch {
@@ -84,6 +93,12 @@ extension EvalCommand {
         print("\nbefore use")
         let before = try await measureAll(measurement)
         var report = EvalReport(fingerprint: made.fingerprint, before: before, after: [], rounds: rounds)
+        report.residentBytes = try await node.residentBytes()
+        if languages { print("\n" + EvalReport.languages(before)) }
+        if let last = before.last { print("\n" + EvalReport.worst(last, of: made.set)) }
+        if let bytes = report.residentBytes {
+            print("\nmemory of the node: \(bytes >> 20) MiB resident, models included")
+        }
         if rounds > 0 {
             let mode = RecallMode(ranking: useMode)
             for _ in 0..<rounds { try await measurement.use(mode) }

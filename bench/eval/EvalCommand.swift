@@ -17,6 +17,8 @@ struct EvalCommand: AsyncParsableCommand {
     var endpoint: String?
     @Option(help: "Path of a mneme executable; a node is started in a temporary directory and ended afterwards.")
     var serve: String?
+    @Option(parsing: .unconditional, help: "Further flags for that node, separated by blanks.")
+    var serveFlags = ""
     @Option(help: "Makes another set.")
     var seed: UInt64 = 1
     @Option(
@@ -24,8 +26,16 @@ struct EvalCommand: AsyncParsableCommand {
     var split = "all"
     @Option(help: "Memories at least.")
     var memories = 8000
-    @Option(name: .customLong("questions"), help: "Questions of each kind at most.")
+    @Option(name: .customLong("questions"), help: "Questions of each generated kind at most.")
     var questionsPerKind = 80
+    @Option(help: "Conversations between two people; each has the same stories, stored in another layout.")
+    var conversations = 3
+    @Flag(help: "A small set without rounds of use, for about a minute: overrules the sizes and --rounds.")
+    var quick = false
+    @Flag(help: "The multilingual set in place of the English one.")
+    var languages = false
+    @Option(help: "Ask only these kinds of questions, separated by commas; talk stands for all that begin with it.")
+    var kinds: String?
     @Option(help: "The last day of the simulated months, YYYY-MM-DD.")
     var until = "2026-10-31"
     @Option(help: "Rankings to measure, separated by commas.")
@@ -45,7 +55,12 @@ struct EvalCommand: AsyncParsableCommand {
     @Option(help: "Write the result to this file as JSON.")
     var json: String?
 
-    func validate() throws {
+    mutating func validate() throws {
+        if quick { (memories, questionsPerKind, conversations, rounds) = (1_500, 20, 1, 0) }
+        guard (0...10).contains(conversations) else { throw ValidationError("--conversations must be 0 to 10") }
+        if kindList.isEmpty {
+            throw ValidationError("--kinds takes \(QuestionKind.allCases.map(\.rawValue).joined(separator: ", "))")
+        }
         if endpoint != nil && serve != nil { throw ValidationError("give --endpoint or --serve, not both") }
         if WordSplit(rawValue: split) == nil {
             throw ValidationError("--split is one of \(WordSplit.allCases.map(\.rawValue).joined(separator: ", "))")
@@ -58,6 +73,11 @@ struct EvalCommand: AsyncParsableCommand {
     }
 
     var modeList: [RecallMode] { Words.list(modes).map { RecallMode(ranking: $0) } }
+
+    var kindList: [QuestionKind] {
+        guard let kinds else { return QuestionKind.allCases }
+        return QuestionKind.allCases.filter { kind in Words.list(kinds).contains(where: kind.rawValue.hasPrefix) }
+    }
 
     /// Days since 1970 of a date, by looking: there are few.
     static func day(_ text: String) -> Int? {

@@ -11,12 +11,48 @@ struct EvalReport: Sendable {
     /// Empty when nothing was used.
     var after: [ModeResult]
     var rounds: Int
+    /// Of the node, after the first measurement.
+    var residentBytes: Int?
 
     /// All modes side by side.
     static func summary(_ results: [ModeResult]) -> String {
         var table = TextTable(columns("mode"))
         for result in results { table.add(row(result.mode.ranking, result.total)) }
+        for result in results where result.conversations.questions > 0 {
+            table.add(row("\(result.mode.ranking), conversations", result.conversations))
+        }
         return table.text
+    }
+
+    /// R@10 of each language, and of each pair of two, in all modes.
+    static func languages(_ results: [ModeResult]) -> String {
+        var table = TextTable([("R@10", .left)] + results.map { ($0.mode.ranking, .right) })
+        let names = Set(results.flatMap(\.byLanguage.keys)).sorted { ($0.count, $0) < ($1.count, $1) }
+        for name in names {
+            table.add([name] + results.map { percent($0.byLanguage[name]?.recall(at: 10) ?? 0) })
+        }
+        return table.text
+    }
+
+    /// The three kinds with the lowest R@10, each with two questions that found nothing.
+    static func worst(_ result: ModeResult, of set: LabelledSet) -> String {
+        func text(_ id: String?) -> String {
+            guard let content = set.memories.first(where: { $0.id == id })?.content else { return "nothing" }
+            let line = content.replacing("\n", with: " ")
+            return line.count <= 140 ? line : line.prefix(50) + " … " + line.suffix(87)
+        }
+        let kinds = result.byKind.map { (recall: $0.value.recall(at: 10), kind: $0.key) }
+            .sorted { ($0.recall, $0.kind.rawValue) < ($1.recall, $1.kind.rawValue) }
+        var lines = ["the worst kinds of questions (\(result.mode.ranking))"]
+        for (recall, kind) in kinds.prefix(3) {
+            lines.append("\(kind.rawValue): R@10 \(percent(recall))")
+            for miss in result.misses.filter({ $0.question.kind == kind }).prefix(2) {
+                lines.append("  asked:  \(miss.question.text)")
+                lines.append("  wanted: \(text(miss.question.evidence.first))")
+                lines.append("  first:  \(text(miss.first))")
+            }
+        }
+        return lines.joined(separator: "\n")
     }
 
     /// One mode by kind of question and by scope.
@@ -81,6 +117,7 @@ struct EvalReport: Sendable {
         object["set"] = .object(set)
         object["fingerprint"] = .string(fingerprint)
         object["rounds_of_use"] = .integer(Int64(rounds))
+        if let residentBytes { object["resident_bytes"] = .integer(Int64(residentBytes)) }
         object["before_use"] = .object(EvalReport.byMode(before))
         if !after.isEmpty { object["after_use"] = .object(EvalReport.byMode(after)) }
         return object

@@ -58,6 +58,10 @@ struct LabelCheck {
             return share < 0.5 ? nil : "has too many content words"
         case .context: return contextProblem(question, evidence[0])
         case .inflected, .languages: return nil
+        // These are written with their labels, not put together from tables.
+        case .talkDirect, .talkFact, .talkWhen, .talkSeveral, .talkOpen, .talkDated, .recent, .longEnding, .oneLanguage,
+            .twoLanguages:
+            return nil
         case .typos:
             let unknown = Set(ContentWords.words(text)).subtracting(ContentWords.words(evidence[0].searchableText))
             return unknown.isEmpty ? "has no typing error" : nil

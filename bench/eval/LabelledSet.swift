@@ -17,6 +17,23 @@ enum QuestionKind: String, Sendable, CaseIterable {
     case typos
     /// In other languages than English, over the whole store.
     case languages
+    /// About a conversation: a fact in the words of its turn and in others, the date of an event, facts from several
+    /// sessions, something that has to be inferred, and what happened at a time that the question names.
+    case talkDirect = "talk-direct"
+    case talkFact = "talk-fact"
+    case talkWhen = "talk-when"
+    case talkSeveral = "talk-several"
+    case talkOpen = "talk-open"
+    case talkDated = "talk-dated"
+    /// About "yesterday" or "last month".
+    case recent
+    /// The answer stands at the end of a long memory.
+    case longEnding = "long-ending"
+    /// Of the multilingual set.
+    case oneLanguage = "one-language"
+    case twoLanguages = "two-languages"
+
+    var isAboutConversation: Bool { rawValue.hasPrefix("talk-") }
 }
 
 /// One memory as it is imported.
@@ -60,6 +77,17 @@ struct EvalMemory: Sendable {
     var searchableText: String { ([title, content] + tags).joined(separator: " ") }
 }
 
+extension EvalMemory {
+    /// With usual values for all else.
+    /// - Parameter second: since 1970.
+    init(id: String, in namespace: String, title: String, content: String, at second: Int) {
+        self.init(
+            id: id, namespace: namespace, title: title, content: content, tags: [], tier: "long", priority: 5,
+            confidencePercent: 100, source: "user", accessCount: 0, createdAt: second, updatedAt: second,
+            metadata: JSONObject())
+    }
+}
+
 /// One question and the memories that answer it.
 struct EvalQuestion: Sendable {
     var kind: QuestionKind
@@ -68,19 +96,22 @@ struct EvalQuestion: Sendable {
     var namespace: String?
     /// Ids, at least one.
     var evidence: [String]
+    /// In the multilingual set: the row of the table that it counts for.
+    var language: String?
 
     var json: JSONObject {
         var object = JSONObject()
         object["kind"] = .string(kind.rawValue)
         object["question"] = .string(text)
         if let namespace { object["namespace"] = .string(namespace) }
+        if let language { object["language"] = .string(language) }
         object["evidence"] = .array(evidence.map { .string($0) })
         return object
     }
 }
 
 struct LabelledSet: Sendable {
-    /// Oldest first.
+    /// Those of one namespace oldest first.
     var memories: [EvalMemory]
     var questions: [EvalQuestion]
 
@@ -103,6 +134,11 @@ struct LabelledSet: Sendable {
         }
         let digits = String(hash, radix: 16)
         return String(repeating: "0", count: 16 - digits.count) + digits
+    }
+
+    mutating func append(_ other: LabelledSet) {
+        memories += other.memories
+        questions += other.questions
     }
 
     func questions(of kind: QuestionKind) -> [EvalQuestion] { questions.filter { $0.kind == kind } }
@@ -140,6 +176,12 @@ enum CalendarTime {
     static func monthName(_ seconds: Int) -> String {
         let (year, month, _) = date(day: seconds / secondsPerDay)
         return "\(Words.months[month - 1]) \(year)"
+    }
+
+    /// `April 12, 2026` or `12 April 2026`.
+    static func dayName(_ seconds: Int, monthFirst: Bool) -> String {
+        let (year, month, day) = date(day: seconds / secondsPerDay)
+        return monthFirst ? "\(Words.months[month - 1]) \(day), \(year)" : "\(day) \(monthName(seconds))"
     }
 
     static func twoDigits(_ number: Int) -> String { number < 10 ? "0\(number)" : "\(number)" }

@@ -4,8 +4,6 @@
 /// with its answer; the other memories of the language are its rivals. No text may contain an English word that an
 /// English question could ask for.
 
-import JSON
-
 struct LanguageTexts: Sendable {
     /// ISO 639.
     var code: String
@@ -118,10 +116,8 @@ struct LanguageTexts: Sendable {
         for language in all {
             for (place, pair) in language.pairs.enumerated() {
                 let memory = EvalMemory(
-                    id: timetable.uuid(&draw), namespace: "languages/\(language.code)",
-                    title: "\(language.code) \(place + 1)", content: pair.memory, tags: [], tier: "long", priority: 5,
-                    confidencePercent: 100, source: "user", accessCount: 0, createdAt: second + place,
-                    updatedAt: second + place, metadata: JSONObject())
+                    id: timetable.uuid(&draw), in: "languages/\(language.code)",
+                    title: "\(language.code) \(place + 1)", content: pair.memory, at: second + place)
                 set.memories.append(memory)
                 set.questions.append(
                     EvalQuestion(kind: .languages, text: pair.question, namespace: nil, evidence: [memory.id]))

@@ -61,10 +61,18 @@ struct ModeResult: Sendable {
     /// Questions to the whole store, and those within a namespace.
     var wholeStore = Score()
     var withinNamespace = Score()
+    /// All kinds of questions about conversations together.
+    var conversations = Score()
+    var byLanguage: [String: Score] = [:]
+    /// Questions with none of their evidence among the first ten, and the id of what came first.
+    var misses: [(question: EvalQuestion, first: String?)] = []
 
     mutating func add(_ question: EvalQuestion, _ reply: RecallNode.Reply) {
         total.add(question, reply)
         byKind[question.kind, default: Score()].add(question, reply)
+        if question.kind.isAboutConversation { conversations.add(question, reply) }
+        if let language = question.language { byLanguage[language, default: Score()].add(question, reply) }
+        if Set(question.evidence).isDisjoint(with: reply.ids.prefix(10)) { misses.append((question, reply.ids.first)) }
         if question.namespace == nil {
             wholeStore.add(question, reply)
             byKindWholeStore[question.kind, default: Score()].add(question, reply)
@@ -79,6 +87,10 @@ struct ModeResult: Sendable {
         var object = JSONObject()
         object["total"] = .object(total.json)
         object["by_kind"] = .object(kinds)
+        var languages = JSONObject()
+        for (language, score) in byLanguage { languages[language] = .object(score.json) }
+        object["by_language"] = .object(languages)
+        object["conversations"] = .object(conversations.json)
         object["whole_store"] = .object(wholeStore.json)
         object["within_namespace"] = .object(withinNamespace.json)
         return object

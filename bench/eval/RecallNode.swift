@@ -72,6 +72,15 @@ struct RecallNode: Sendable {
         }
     }
 
+    /// What the node's metrics say; nil for a server that has no such figure.
+    func residentBytes() async throws -> Int? {
+        let answer = try await client.send(ClientRequest(method: "GET", target: "/metrics"))
+        let line = answer.response.bodyText.split(separator: "\n").first {
+            $0.hasPrefix("process_resident_memory_bytes")
+        }
+        return line?.split(separator: " ").last.flatMap { Double($0) }.flatMap { Int(exactly: $0.rounded()) }
+    }
+
     func load(_ memories: [EvalMemory]) async throws {
         var rest = memories[...]
         while !rest.isEmpty {

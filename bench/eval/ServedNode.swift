@@ -11,15 +11,17 @@ struct ServedNode: Sendable {
     private let directory: TemporaryDirectory
 
     /// - Parameter executable: path of `mneme`.
+    /// - Parameter flags: further ones of `mneme serve`.
     /// - Throws: `EvalError` with the node's output when it does not serve within a minute.
-    static func start(executable: String) async throws -> ServedNode {
+    static func start(executable: String, flags: [String]) async throws -> ServedNode {
         let directory = try TemporaryDirectory(prefix: "mneme-eval")
         let output = directory.path + "/output"
         let child: ChildProcess
         do {
             child = try ChildProcess(
                 executable: executable,
-                arguments: ["serve", "--exit-with-parent", "--data-dir", directory.path + "/data", "--port", "0"],
+                arguments: ["serve", "--exit-with-parent", "--data-dir", directory.path + "/data", "--port", "0"]
+                    + flags,
                 outputPath: output)
         } catch {
             try directory.remove()

@@ -6,6 +6,7 @@ struct SetGenerator {
     struct Sizes: Sendable {
         var memoriesMin = 8000
         var questionsPerKind = 80
+        var conversations = 3
     }
 
     /// What was made, and what the label check threw away and why.
@@ -20,7 +21,13 @@ struct SetGenerator {
     let sizes: Sizes
     let endDay: Int
 
-    func product() -> Product {
+    /// The multilingual set, which is measured by itself because it needs another model.
+    func translations() throws -> Product {
+        var draw = Draw(seed: seed, split: split)
+        return Product(set: try Translation.labelled(Timetable(endDay: endDay), &draw), dropped: [:], candidates: [:])
+    }
+
+    func product() throws -> Product {
         var draw = Draw(seed: seed, split: split)
         let builders = tell(&draw)
         let timetable = Timetable(endDay: endDay)
@@ -50,9 +57,10 @@ struct SetGenerator {
         let ordered = entries.sorted { ($0.memory.createdAt, $0.key) < ($1.memory.createdAt, $1.key) }
         // Last, so that they change nothing of what is drawn before.
         let languages = LanguageTexts.labelled(timetable, &draw)
-        let set = LabelledSet(
+        var set = LabelledSet(
             memories: ordered.map(\.memory) + languages.memories,
             questions: chosen.compactMap { finished($0, memories) } + languages.questions)
+        set.append(try Conversation.labelled(count: sizes.conversations, timetable, &draw))
         return Product(set: set, dropped: dropped, candidates: candidates)
     }
 

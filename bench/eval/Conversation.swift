@@ -1,0 +1,178 @@
+/// A year of talk between two friends, stored turn by turn, and questions about it.
+///
+/// It is hard as real talk is: dozens of turns share a topic and a name and one of them answers, often without the
+/// question's words, or with a pronoun for its subject. The stories are fixed; a seed decides who tells which, when,
+/// and what is said between them.
+
+struct Conversation {
+    /// How the speaker and the date are written down; those who store conversations differ in that.
+    enum Layout: CaseIterable {
+        case speakerInContent, speakerAndDateInTitle, speakerAndDateInContent
+    }
+
+    private struct Said {
+        var speaker: Int
+        var text: String
+        /// Number of the story and label of the turn, if questions refer to it.
+        var key: String?
+        var daysBefore = 0
+    }
+
+    private static let sessions = 25
+    private static let daysBetweenSessions = 13
+
+    let stories: [Story]
+    let chatter: Chatter
+    let layout: Layout
+    let namespace: String
+    let timetable: Timetable
+    private let names: [String]
+    /// By story: which of the two tells it.
+    private let tellers: [Int]
+
+    init(stories: [Story], chatter: Chatter, layout: Layout, names: [String], timetable: Timetable, _ draw: inout Draw)
+    {
+        self.stories = stories
+        self.chatter = chatter
+        self.layout = layout
+        self.names = names
+        self.timetable = timetable
+        namespace = "talks/" + names.joined(separator: "-").lowercased()
+        tellers = draw.shuffled(stories.indices.map { $0 % 2 })
+    }
+
+    func labelled(_ draw: inout Draw) -> LabelledSet {
+        var set = LabelledSet(memories: [], questions: [])
+        var told: [String: (id: String, second: Int)] = [:]
+        for (session, scenes) in schedule(&draw).enumerated() {
+            let day = timetable.endDay - (Self.sessions - session) * Self.daysBetweenSessions + draw.integer(0...8)
+            var second = day * CalendarTime.secondsPerDay + draw.integer(8 * 3_600...20 * 3_600)
+            for (turn, said) in talk(scenes, &draw).enumerated() {
+                second += draw.integer(15...90)
+                let (title, content) = written(said, session: session + 1, turn: turn + 1, second: second)
+                let id = timetable.uuid(&draw)
+                set.memories.append(EvalMemory(id: id, in: namespace, title: title, content: content, at: second))
+                if let key = said.key { told[key] = (id, second - said.daysBefore * CalendarTime.secondsPerDay) }
+            }
+        }
+        for (number, story) in stories.enumerated() {
+            for question in story.questions {
+                var text = named(question.text, story: number)
+                let evidence = question.evidence.compactMap { told["\(number) \($0)"] }
+                for (label, event) in zip(question.evidence, evidence) {
+                    let day = CalendarTime.dayName(event.second, monthFirst: draw.chance(0.5))
+                    text = text.replacing("{on \(label)}", with: day)
+                        .replacing("{in \(label)}", with: CalendarTime.monthName(event.second))
+                }
+                set.questions.append(
+                    EvalQuestion(kind: question.kind, text: text, namespace: namespace, evidence: evidence.map(\.id)))
+            }
+        }
+        return set
+    }
+
+    /// The same scenes, each at the end of one long memory whose beginning is about other things.
+    /// Only the direct questions are asked.
+    func transcripts(_ draw: inout Draw) -> LabelledSet {
+        var set = LabelledSet(memories: [], questions: [])
+        let home = "transcripts/" + names.joined(separator: "-").lowercased()
+        var holders: [String: String] = [:]
+        let scenes = stories.indices.flatMap { story in stories[story].scenes.indices.map { (story, $0) } }
+        for (place, (story, scene)) in draw.shuffled(scenes).enumerated() {
+            let others = draw.shuffled(stories.indices.filter { $0 != story }).prefix(3)
+            let count = draw.integer(4...7)
+            let turns = others.flatMap { remarks(on: $0, count: count, &draw) } + self.scene(scene, of: story)
+            let content = turns.map { "\(names[$0.speaker]): \($0.text)" }.joined(separator: "\n")
+            let second = (timetable.endDay - 3 * (scenes.count - place)) * CalendarTime.secondsPerDay
+            let id = timetable.uuid(&draw)
+            set.memories.append(EvalMemory(id: id, in: home, title: "Call \(place + 1)", content: content, at: second))
+            for key in turns.compactMap(\.key) { holders[key] = id }
+        }
+        for (number, story) in stories.enumerated() {
+            for question in story.questions where question.kind == .talkDirect {
+                let ids = question.evidence.compactMap { holders["\(number) \($0)"] }
+                let text = named(question.text, story: number)
+                set.questions.append(EvalQuestion(kind: .longEnding, text: text, namespace: home, evidence: ids))
+            }
+        }
+        return set
+    }
+
+    /// The scenes of each session. Those of one story keep their order and lie at least two sessions apart.
+    private func schedule(_ draw: inout Draw) -> [[(story: Int, scene: Int)]] {
+        var sessions = [[(story: Int, scene: Int)]](repeating: [], count: Self.sessions)
+        for (number, story) in stories.enumerated() {
+            let stretch = Self.sessions / story.scenes.count
+            for scene in story.scenes.indices {
+                sessions[scene * stretch + draw.integer(0...max(0, stretch - 2))].append((number, scene))
+            }
+        }
+        // The last of each stretch has small talk only.
+        return sessions.map { draw.shuffled($0) }
+    }
+
+    private func talk(_ scenes: [(story: Int, scene: Int)], _ draw: inout Draw) -> [Said] {
+        let first = draw.integer(0...1)
+        var turns = [Said(speaker: first, text: chatter.line("greetings", to: names[1 - first], &draw))]
+        for (story, number) in scenes {
+            turns += scene(number, of: story) + remarks(on: story, count: draw.integer(1...4), &draw)
+        }
+        for _ in 0..<2 {
+            let story = draw.integer(0...(stories.count - 1))
+            turns += remarks(on: story, count: draw.integer(1...3), &draw)
+        }
+        let last = 1 - (turns.last?.speaker ?? 0)
+        return turns + [Said(speaker: last, text: chatter.line("farewells", to: names[1 - last], &draw))]
+    }
+
+    private func scene(_ scene: Int, of story: Int) -> [Said] {
+        stories[story].scenes[scene].map { turn in
+            Said(
+                speaker: turn.isTeller ? tellers[story] : 1 - tellers[story], text: named(turn.text, story: story),
+                key: turn.label.map { "\(story) \($0)" }, daysBefore: turn.daysBefore)
+        }
+    }
+
+    /// The listener begins, and then they take turns.
+    private func remarks(on story: Int, count: Int, _ draw: inout Draw) -> [Said] {
+        (0..<count).map { turn in
+            let isTeller = turn % 2 == 1
+            let speaker = isTeller ? tellers[story] : 1 - tellers[story]
+            let other = draw.any(of: stories)
+            let text = chatter.remark(
+                on: stories[story], beside: other, byTeller: isTeller, to: names[1 - speaker], &draw)
+            return Said(speaker: speaker, text: text)
+        }
+    }
+
+    private func named(_ text: String, story: Int) -> String { text.replacing("{A}", with: names[tellers[story]]) }
+
+    private func written(_ said: Said, session: Int, turn: Int, second: Int) -> (title: String, content: String) {
+        let (name, day) = (names[said.speaker], CalendarTime.dayName(second, monthFirst: false))
+        return switch layout {
+        case .speakerInContent: ("Session \(session), turn \(turn)", "\(name): \(said.text)")
+        case .speakerAndDateInTitle: ("\(name), \(day) (\(turn))", said.text)
+        case .speakerAndDateInContent: ("S\(session)-\(turn)", "[\(day)] \(name): \(said.text)")
+        }
+    }
+}
+
+extension Conversation {
+    /// Conversations in one layout after another, and the transcripts of the first.
+    static func labelled(count: Int, _ timetable: Timetable, _ draw: inout Draw) throws -> LabelledSet {
+        let stories = draw.split.part(of: try TextSection.all(in: "stories.txt").map(Story.init))
+        let chatter = try Chatter()
+        let names = draw.several(2 * count, of: Words.namesShe + Words.namesHe)
+        let firstLayout = draw.integer(0...(Layout.allCases.count - 1))
+        var set = LabelledSet(memories: [], questions: [])
+        for number in 0..<count {
+            let conversation = Conversation(
+                stories: stories, chatter: chatter,
+                layout: Layout.allCases[(firstLayout + number) % Layout.allCases.count],
+                names: Array(names[(2 * number)...(2 * number + 1)]), timetable: timetable, &draw)
+            set.append(conversation.labelled(&draw))
+            if number == 0 { set.append(conversation.transcripts(&draw)) }
+        }
+        return set
+    }
+}

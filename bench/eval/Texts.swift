@@ -1,0 +1,103 @@
+/// The files in `texts/`, which hold prose that would be unreadable as Swift literals.
+///
+/// Each file explains its own lines at its top. All share one frame: `//` comments, and sections that begin with `#`.
+import Foundation
+
+struct TextSection: Sendable {
+    var heading: String
+    var lines: [String] = []
+
+    /// - Parameter name: of a file in the directory `texts` beside this source file.
+    static func all(in name: String) throws -> [TextSection] {
+        let file = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appending(path: "texts/\(name)")
+        var sections: [TextSection] = []
+        for line in try String(contentsOf: file, encoding: .utf8).split(whereSeparator: \.isNewline) {
+            if line.hasPrefix("//") { continue }
+            if line.hasPrefix("# ") {
+                sections.append(TextSection(heading: String(line.dropFirst(2))))
+            } else {
+                guard !sections.isEmpty else { throw EvalError("\(name) has a line before its first section: \(line)") }
+                sections[sections.count - 1].lines.append(String(line))
+            }
+        }
+        return sections
+    }
+}
+
+/// What one of two friends lives through, told in scenes that lie weeks apart.
+struct Story: Sendable {
+    struct Turn: Sendable {
+        var isTeller: Bool
+        var text: String
+        /// What questions call it; nil when it answers none.
+        var label: String?
+        /// How many days before the turn the event lies that it tells of.
+        var daysBefore = 0
+    }
+    struct Question: Sendable {
+        var kind: QuestionKind
+        var text: String
+        var evidence: [String]
+    }
+
+    var topics: [String]
+    var scenes: [[Turn]] = []
+    var questions: [Question] = []
+
+    init(_ section: TextSection) throws {
+        topics = Words.list(section.heading)
+        for line in section.lines {
+            if line == "-" {
+                scenes.append([])
+                continue
+            }
+            guard let colon = line.firstIndex(of: ":"), !scenes.isEmpty else { throw Self.unreadable(line) }
+            let head = line[..<colon].split(separator: " ").map(String.init)
+            let text = String(line[colon...].dropFirst(2))
+            if head.first == "A" || head.first == "B" {
+                let mark = head.dropFirst().first?.split(separator: "-") ?? []
+                let turn = Turn(
+                    isTeller: head.first == "A", text: text, label: mark.first.map(String.init),
+                    daysBefore: mark.dropFirst().first.flatMap { Int($0) } ?? 0)
+                scenes[scenes.count - 1].append(turn)
+            } else {
+                let labels = Set(scenes.joined().compactMap(\.label))
+                guard head.count > 1, let kind = QuestionKind(rawValue: "talk-\(head[0])"),
+                    labels.isSuperset(of: head.dropFirst())
+                else { throw Self.unreadable(line) }
+                questions.append(Question(kind: kind, text: text, evidence: Array(head.dropFirst())))
+            }
+        }
+    }
+
+    private static func unreadable(_ line: String) -> EvalError {
+        EvalError("stories.txt has a line that is neither a turn nor a question about one: \(line)")
+    }
+}
+
+/// Talk that answers nothing, though it has the names and the topics that questions have.
+struct Chatter: Sendable {
+    private let tables: [String: [String]]
+
+    init() throws {
+        tables = Dictionary(try TextSection.all(in: "chatter.txt").map { ($0.heading, $0.lines) }) { $0 + $1 }
+        for name in ["greetings", "farewells", "openers", "listener", "teller", "closers"]
+        where tables[name]?.isEmpty != false { throw EvalError("chatter.txt has no \(name)") }
+    }
+
+    func line(_ table: String, to listener: String, _ draw: inout Draw) -> String {
+        draw.one(of: tables[table] ?? [""]).replacing("{you}", with: listener)
+    }
+
+    /// One to three sentences about a story.
+    func remark(on story: Story, beside other: Story, byTeller: Bool, to listener: String, _ draw: inout Draw) -> String
+    {
+        let body = line(byTeller ? "teller" : "listener", to: listener, &draw)
+            .replacing("{topic}", with: draw.any(of: story.topics))
+            .replacing("{other}", with: draw.any(of: other.topics))
+        var sentences = [body]
+        if draw.chance(0.6) { sentences.insert(line("openers", to: listener, &draw), at: 0) }
+        if draw.chance(0.5) { sentences.append(line("closers", to: listener, &draw)) }
+        return sentences.joined(separator: " ")
+    }
+}

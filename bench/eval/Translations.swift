@@ -1,0 +1,71 @@
+/// The multilingual set: the same memories and questions in every language of `texts/languages.txt`.
+///
+/// Five distractors have the words of each question and the answer has few or none, so meaning has to find it. Each
+/// question is asked of its own language, and across two: in English of the others, and in the others of English.
+
+struct Translation {
+    private struct Item {
+        var memory: String
+        var question: String
+        var topic: String
+    }
+
+    private let code: String
+    private var items: [Item] = []
+    private var distractors: [String] = []
+    private var namespace: String { "notes-\(code)" }
+
+    private init(_ section: TextSection) throws {
+        code = section.heading
+        for line in section.lines {
+            let fields = line.split(separator: " | ").map(String.init)
+            if fields.count == 3 {
+                items.append(Item(memory: fields[0], question: fields[1], topic: fields[2]))
+            } else if line.contains("{topic}") {
+                distractors.append(line)
+            } else {
+                throw EvalError("languages.txt has a line that is neither a memory nor a distractor: \(line)")
+            }
+        }
+    }
+
+    static func labelled(_ timetable: Timetable, _ draw: inout Draw) throws -> LabelledSet {
+        let all = try TextSection.all(in: "languages.txt").map(Translation.init)
+        guard let english = all.first, all.allSatisfy({ $0.items.count == english.items.count }) else {
+            throw EvalError("the languages of languages.txt do not have the same number of memories")
+        }
+        var set = LabelledSet(memories: [], questions: [])
+        var ids: [String: [String]] = [:]
+        for language in all {
+            let (memories, answers) = language.memories(timetable, &draw)
+            set.memories += memories
+            ids[language.code] = answers
+        }
+        let others = all.dropFirst()
+        let pairs = all.map { ($0, $0) } + others.map { ($0, english) } + others.map { (english, $0) }
+        for (asking, stored) in pairs {
+            let isSame = asking.code == stored.code
+            set.questions += draw.split.part(of: Array(zip(asking.items, ids[stored.code] ?? []))).map { item, id in
+                EvalQuestion(
+                    kind: isSame ? .oneLanguage : .twoLanguages, text: item.question, namespace: stored.namespace,
+                    evidence: [id], language: isSame ? asking.code : "\(asking.code) asks \(stored.code)")
+            }
+        }
+        return set
+    }
+
+    /// - Returns: all of them in a random order, and the ids of the answers in the order of the items.
+    private func memories(_ timetable: Timetable, _ draw: inout Draw) -> ([EvalMemory], answers: [String]) {
+        let texts =
+            items.map(\.memory)
+            + items.flatMap { item in distractors.map { $0.replacing("{topic}", with: item.topic) } }
+        let ids = texts.map { _ in timetable.uuid(&draw) }
+        let start = (timetable.endDay - texts.count) * CalendarTime.secondsPerDay
+        let memories = draw.shuffled(Array(texts.indices)).enumerated().map { place, number in
+            EvalMemory(
+                id: ids[number], in: namespace, title: "\(place + 1)", content: texts[number],
+                at: start + place * CalendarTime.secondsPerDay)
+        }
+        return (memories, Array(ids.prefix(items.count)))
+    }
+}
