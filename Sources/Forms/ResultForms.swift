@@ -38,11 +38,12 @@ extension RecallAnswer {
 extension RecallHit.Parts {
     /// What `explain` shows.
     public var json: JSONValue {
-        [
+        let parts: JSONValue = [
             "cosine": cosine.map(rounded) ?? .null, "meaning": rounded(meaning), "nearness": rounded(nearness),
             "neighbours": rounded(neighbours), "standing": rounded(standing),
             "text_rank": textRank.map(rounded) ?? .null, "words": rounded(words),
         ]
+        return time.map { parts.adding("time", rounded($0)) } ?? parts
     }
 }
 

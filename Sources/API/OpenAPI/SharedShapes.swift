@@ -31,7 +31,7 @@ extension Shape {
     private static let scoreParts = object([
         "cosine": .number.orNull, "meaning": .number, "nearness": .number, "neighbours": .number, "standing": .number,
         "text_rank": .number.orNull, "words": .number, "reranker?": .number, "logit?": .number.orNull,
-        "place_before?": .count,
+        "place_before?": .count, "time?": .number,
     ]).named("ScoreParts")
 
     static let scoredMemory = memory.adding(["score": .number, "explain?": scoreParts]).named("ScoredMemory")

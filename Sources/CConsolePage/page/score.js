@@ -1,9 +1,10 @@
-// Shows what the score of a recalled memory is made of: (words + meaning + neighbours + standing + reranker) · nearness.
+// Shows what the score of a recalled memory is made of: the sum of its parts, times its nearness.
 import { bar, h } from './dom.js';
 
 const parts = [
   ['words', 'It has words of the question.'], ['meaning', 'It is near the question in meaning.'],
   ['neighbours', 'It was stored beside a good match.'], ['standing', 'Its priority, use and age.'],
+  ['time', 'It fits the time that the question asks about.'],
   ['reranker', 'A model read it together with the question.'],
 ];
 const decimal = (value) => value.toFixed(3);

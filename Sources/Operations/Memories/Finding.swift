@@ -56,7 +56,11 @@ extension MemoryOperations {
             throw OperationError(.noEmbedder("ranking=vector needs an embedder: \(reason)"))
         }
         var wide = query
-        if let reranker { (wide.limit, wide.budgetTokens) = (max(query.limit, reranker.options.candidatesMax), nil) }
+        wide.isMultilingual = embedding?.model.tag.contains("multilingual") ?? false
+        if let reranker {
+            wide.limit = max(query.limit, reranker.options.candidatesMax + Self.spareCandidates)
+            (wide.budgetTokens, wide.wantsSequence) = (nil, true)
+        }
         let found = try await queryByMeaning("recall", caller) { [wide] (reader, late, now) throws(StoreError) in
             var query = wide
             query.late = late

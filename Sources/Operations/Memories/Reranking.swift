@@ -8,7 +8,7 @@ public struct RecallAnswer: Sendable {
     public struct Reranked: Hashable, Sendable {
         /// The model's output; nil: the memory was not read.
         public var logit: Double?
-        /// What that added to the parts of the score.
+        /// What that, its speaker and the turn before it added to the parts of the score.
         public var share: Double
         /// Where it stood among the candidates before, from 1.
         public var placeBefore: Int
@@ -32,13 +32,14 @@ public struct RecallAnswer: Sendable {
     /// - Parameters:
     ///   - candidates: what the store found, best first, without a token budget.
     ///   - logits: by position in `candidates`.
+    ///   - byNamed: for each of `candidates`, whether the question names its speaker.
     ///   - query: its limit and its token budget are kept.
-    init(_ candidates: RecallResult, logits: [Int: Float], for query: RecallQuery) {
+    init(_ candidates: RecallResult, logits: [Int: Float], byNamed: [Bool], for query: RecallQuery) {
         isHybrid = candidates.isHybrid
         readCount = logits.count
         // A damaged model may answer with what is no number, and then nothing could be sorted.
         let read = candidates.hits.indices.map { logits[$0].flatMap { $0.isFinite ? Double($0) : nil } }
-        let shares = zip(candidates.hits, read).map { hit, logit in logit.map { Self.share(of: $0, hit.parts) } ?? 0 }
+        let shares = Self.shares(of: candidates.hits, logits: read, byNamed: byNamed)
         let sums = zip(candidates.hits, shares).map { $0.parts.sum + $1 }
         func score(_ index: Int) -> Double { sums[index] * candidates.hits[index].parts.nearness }
         // As without a reranker, nearness orders what was chosen and admits nothing new.
@@ -54,12 +55,31 @@ public struct RecallAnswer: Sendable {
         }
     }
 
-    /// Never negative, so that a candidate that was read cannot fall behind a worse one that was not. The model
-    /// cannot see that a memory answers the one before it, so what it has from its neighbours counts once more.
-    private static func share(of logit: Double, _ parts: RecallHit.Parts) -> Double {
-        sharePerLogit * max(0, logit - logitMin) + parts.neighbours
+    /// Never negative, so that running out of time costs a candidate that was read nothing. The model sees neither
+    /// what stands beside a memory nor when it was made, so what it has from these counts once more.
+    private static func shares(of hits: [RecallHit], logits: [Double?], byNamed: [Bool]) -> [Double] {
+        let own = zip(hits, logits).map { hit, logit -> Double in
+            guard let logit else { return 0 }
+            return sharePerLogit * max(0, logit - logitMin) + hit.parts.neighbours + (hit.parts.time ?? 0)
+        }
+        guard logits.contains(where: { $0 != nil }) else { return own }
+        let sums = zip(hits, own).map { $0.parts.sum + $1 }
+        let places = Dictionary(hits.indices.map { (hits[$0].memory.id, $0) }) { first, _ in first }
+        return hits.indices.map { place in
+            var share = own[place] + (byNamed[place] ? speakerShare : 0)
+            if let turn = hits[place].follows.flatMap({ places[$0] }),
+                Turns.isReply(hits[place].memory, to: hits[turn].memory)
+            {
+                share += replyShare * max(0, sums[turn] - sums[place])
+            }
+            return share
+        }
     }
 
+    /// For a turn by somebody whom the question names.
+    fileprivate static let speakerShare = 0.15
+    /// A reply makes up this part of what it lies behind the turn that asked.
+    private static let replyShare = 0.6
     /// The model gives a little more than this to a text that has nothing to do with the question.
     private static let logitMin = -12.0
     private static let sharePerLogit = 0.05
@@ -67,10 +87,13 @@ public struct RecallAnswer: Sendable {
 
 extension RecallHit.Parts {
     /// The score before nearness and rounding.
-    fileprivate var sum: Double { words + meaning + neighbours + standing }
+    fileprivate var sum: Double { words + meaning + neighbours + (time ?? 0) + standing }
 }
 
 extension MemoryOperations {
+    /// Candidates beyond those that can be read: their speaker or the turn before them may bring them in.
+    static let spareCandidates = 20
+
     /// The reranker, if it is to read for this query.
     /// - Parameter asked: what the request says; nil leaves it to the node.
     func reranker(for query: RecallQuery, asked: Bool?) throws(OperationError) -> RerankingService? {
@@ -91,7 +114,9 @@ extension MemoryOperations {
         _ candidates: RecallResult, for query: RecallQuery, by reranker: RerankingService, _ caller: Caller
     ) async throws(OperationError) -> RecallAnswer {
         let hits = candidates.hits
-        let best = hits.indices.sorted { (hits[$0].parts.sum, $1) > (hits[$1].parts.sum, $0) }
+        let byNamed = Turns.areByNamed(hits.map(\.memory), in: query.context)
+        let promise = zip(hits, byNamed).map { $0.parts.sum + ($1 ? RecallAnswer.speakerShare : 0) }
+        let best = hits.indices.sorted { (promise[$0], $1) > (promise[$1], $0) }
             .prefix(reranker.options.candidatesMax)
         let texts = best.map { EmbeddedText.of(title: hits[$0].memory.title, content: hits[$0].memory.content) }
         // Half of the time that the caller has left is kept for the answer.
@@ -99,6 +124,7 @@ extension MemoryOperations {
         let logits = texts.isEmpty ? [] : await reranker.logits(of: texts, for: query.context, within: budget)
         // The key may have been revoked meanwhile.
         try readmit(caller)
-        return RecallAnswer(candidates, logits: Dictionary(uniqueKeysWithValues: zip(best, logits)), for: query)
+        return RecallAnswer(
+            candidates, logits: Dictionary(uniqueKeysWithValues: zip(best, logits)), byNamed: byNamed, for: query)
     }
 }

@@ -9,6 +9,8 @@ struct DefaultScoring {
     var filter: RowFilter
     /// Without a vector: words alone.
     var query: RecallQuery
+    /// What the cosine has of the blend; the rest is for the words.
+    var meaningShare: Double
 
     func ranked(_ pool: [Int64: RecallCandidate]) -> [RecallCandidate] {
         var pool = pool.mapValues { based($0) }
@@ -37,6 +39,7 @@ struct DefaultScoring {
     /// Words and meaning.
     private func based(_ candidate: RecallCandidate) -> RecallCandidate {
         var candidate = candidate
+        if query.wantsSequence { candidate.previous = view.directory.packed(candidate.row)?.previous }
         let match = fullRank > 0 ? min(1, max(0, candidate.parts.textRank ?? 0) / fullRank) : 0
         // Half of the words says less than half of what all of them say: any row about the same person has a few.
         let words = match * match
@@ -48,7 +51,7 @@ struct DefaultScoring {
         if candidate.parts.cosine == nil {
             candidate.parts.cosine = view.cosine(candidate.row, vector).map(Double.init)
         }
-        let share = query.ranking == .vector ? 1 : StoreReader.Weights.meaning
+        let share = query.ranking == .vector ? 1 : meaningShare
         candidate.parts.meaning = share * max(0, candidate.parts.cosine ?? 0)
         candidate.parts.words = (1 - share) * words
         candidate.score = candidate.parts.meaning + candidate.parts.words

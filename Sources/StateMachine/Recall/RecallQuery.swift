@@ -36,6 +36,10 @@ public struct RecallQuery: Hashable, Sendable {
     public var asAgent: String?
     /// The reader puts here what it is confined to.
     var namespaces: NamespaceSet?
+    /// Whether the model that made `vector` understands other languages than English.
+    public var isMultilingual = false
+    /// Whether each hit is to say which other one it follows.
+    public var wantsSequence = false
     /// Tokens of four bytes of title and content that the answer may hold.
     public var budgetTokens: Int?
     public var ranking = Ranking.default
@@ -58,7 +62,7 @@ public struct RecallQuery: Hashable, Sendable {
 }
 
 public struct RecallHit: Hashable, Sendable {
-    /// What a score is made of: `(words + meaning + neighbours + standing) · nearness`, before it is rounded.
+    /// What a score is made of: `(words + meaning + neighbours + time + standing) · nearness`, before it is rounded.
     public struct Parts: Hashable, Sendable {
         /// Cosine of the context and the memory; nil: not compared.
         public var cosine: Double?
@@ -70,6 +74,8 @@ public struct RecallHit: Hashable, Sendable {
         public var meaning: Double = 0
         /// What it has from the memories beside it.
         public var neighbours: Double = 0
+        /// What it has from fitting the time that the question asks about; nil: it asks about none.
+        public var time: Double?
         /// What it has from its priority, use, confidence, tier and age; only `compat` looks at these.
         public var standing: Double = 0
         /// What all of it was multiplied by, for its distance from the namespace asked for.
@@ -77,6 +83,8 @@ public struct RecallHit: Hashable, Sendable {
         public init() {}
     }
     public var memory: Memory
+    /// The id of the hit that was made directly before it in its namespace, if the query wants to know.
+    public var follows: String?
     /// Rounded to three decimals, half away from zero.
     public var score: Double
     public var parts: Parts

@@ -257,7 +257,7 @@ struct RecallTerms {
     private static let namesakes = ["it": "IT", "may": "May", "us": "US", "will": "Will"]
 
     /// Words that stand in questions and say nothing of their answers.
-    private static let fillers: Set<String> = [
+    static let fillers: Set<String> = [
         "a", "about", "after", "again", "ain't", "all", "also", "am", "an", "and", "any", "are", "aren't",
         "as", "at", "be", "been", "before", "being", "but", "by", "can", "can't", "could", "couldn't", "did",
         "didn't", "do", "does", "doesn't", "doing", "don't", "during", "for", "from", "get", "give", "had",

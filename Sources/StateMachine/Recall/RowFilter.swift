@@ -9,6 +9,8 @@ struct RowFilter {
     private var until: UInt64 = .max
     private var now: UInt64 = 0
     private var tagBits: UInt64 = 0
+    /// Of `SortableTime`. If there are any, a row must have been made in one of them.
+    private var periods: [Range<UInt64>] = []
     private static let everyScope: UInt8 = .max
 
     /// Whether anything but expiry is asked for.
@@ -37,9 +39,20 @@ struct RowFilter {
         scopesByNamespace = scopes
     }
 
+    /// Lets only those of its rows pass that were made on one of these days since 1970.
+    func made(in days: [ClosedRange<Int>]) -> RowFilter {
+        var filter = self
+        filter.isSelective = true
+        filter.periods = days.map {
+            CalendarDate(number: $0.lowerBound).packed..<CalendarDate(number: $0.upperBound + 1).packed
+        }
+        return filter
+    }
+
     func passes(_ row: RowDirectory.Packed) -> Bool {
         guard row.expires >= now, row.tagBits & tagBits == tagBits else { return false }
         if row.created != RowDirectory.unknown, row.created < since || row.created > until { return false }
+        if !periods.isEmpty, !periods.contains(where: { $0.contains(row.created) }) { return false }
         if let tier, tier != row.tier { return false }
         guard let scopesByNamespace else { return true }
         let place = Int(row.namespace) - 1

@@ -15,6 +15,8 @@ extension StoreReader {
     enum Weights {
         /// The cosine has this share; the rest is for the words.
         static let meaning = 0.5
+        /// The same where the model knows the question's language and the words have no forms, so that they say less.
+        static let meaningOfOtherLanguages = 0.75
         /// Words count in full from this part of what a row with every word of the question would have. Below it the best
         /// match by words is no good match, and is not to look like one.
         static let goodMatch = 0.6
@@ -22,6 +24,8 @@ extension StoreReader {
         static let rankMin = 0.25
         /// What a word that stands nowhere adds to what every word would give: it may be misspelt.
         static let unknownWord = 0.5
+        /// The part of its weight that a word such as *yesterday* keeps: in a memory it mostly means another day.
+        static let relativeWord = 0.1
         /// What follows a good match, and what comes before it, get these shares of its score.
         static let following = 0.2
         static let preceding = 0.05
@@ -78,6 +82,17 @@ extension StoreReader {
         _ query: RecallQuery, _ view: RecallView, pool wanted: Int, rareWordsSuffice: Bool, now: String
     ) throws(StoreError) -> [RecallCandidate] {
         let filter = RowFilter(query, now: now, directory: view.directory)
+        let asked = askedTime(query, now: now)
+        var faint = asked == nil ? [] : AskedTime.relativeWords(in: query.context)
+        let foreign = query.isMultilingual ? OtherLanguages.tellingWords(of: query.context) : nil
+        var query = query
+        query.context = foreign ?? query.context
+        var timely: [Int64: RecallCandidate] = [:]
+        if case .within(let periods) = asked {
+            timely = try candidates(madeIn: periods, query, view, filter, faint: faint)
+        }
+        // Nothing is from that time, so the question may quote a memory that said *last week* long ago.
+        if timely.isEmpty { faint = [] }
         let nearest = try query.vector.map { vector throws(StoreError) in
             try view.nearest(vector, count: wanted, filter).filter { Double($0.cosine) > Weights.cosineMin }
         }
@@ -85,25 +100,36 @@ extension StoreReader {
             query.ranking == .vector
             ? WordScores()
             : try wordScores(
-                query, view, filter, wanted: wanted, rareOnesSuffice: rareWordsSuffice, near: nearest?.map(\.row) ?? [])
+                query, view, filter, wanted: wanted, rareOnesSuffice: rareWordsSuffice, near: nearest?.map(\.row) ?? [],
+                faint: faint)
         var pool: [Int64: RecallCandidate] = [:]
         for (row, rank) in words.ranks { pool[row, default: RecallCandidate(row: row, score: 0)].parts.textRank = rank }
         for hit in nearest ?? [] {
             pool[hit.row, default: RecallCandidate(row: hit.row, score: 0)].parts.cosine = Double(hit.cosine)
         }
+        pool.merge(timely) { found, _ in found }
         let scoring = DefaultScoring(
             fullRank: max(words.ranks.values.max() ?? 0, Weights.goodMatch * words.everyWord, Weights.rankMin),
-            view: view, filter: filter, query: query)
-        return scoring.ranked(pool)
+            view: view, filter: filter, query: query,
+            meaningShare: foreign == nil ? Weights.meaning : Weights.meaningOfOtherLanguages)
+        let ranked = scoring.ranked(pool)
+        guard let asked else { return ranked }
+        return try weighed(ranked, by: asked, view, filter)
     }
 
     /// Text rank of the best rows with any of the question's words, and of those near in meaning.
-    private func wordScores(
-        _ query: RecallQuery, _ view: RecallView, _ filter: RowFilter, wanted: Int, rareOnesSuffice: Bool, near: [Int64]
+    /// - Parameter faint: words that count for less than their rarity says.
+    func wordScores(
+        _ query: RecallQuery, _ view: RecallView, _ filter: RowFilter, wanted: Int, rareOnesSuffice: Bool,
+        near: [Int64], faint: Set<String> = []
     ) throws(StoreError) -> WordScores {
         let share = view.share(filter)
         let rowsMax = Int(Double(Bounds.walk) / (1 + Double(Bounds.scoreCost) * share))
-        let counted = try counted(RecallTerms(query.context, cutter), view.directory)
+        let terms = RecallTerms(query.context, cutter)
+        var counted = try counted(terms, view.directory)
+        for (place, term) in terms.terms.enumerated() where faint.contains(term.word) {
+            counted[place].weight *= Weights.relativeWord
+        }
         let phrases = counted.sorted { $0.rows < $1.rows }.filter { !$0.forms.isEmpty }
         guard share > 0, !phrases.isEmpty else { return WordScores() }
         let rare = rareOnes(phrases, rowsMax: rowsMax)
@@ -289,7 +315,7 @@ private struct CountedTerm {
 }
 
 /// What the words say of the rows.
-private struct WordScores {
+struct WordScores {
     /// Text rank of the best rows.
     var ranks: [Int64: Double] = [:]
     /// That of an average row with every word of the question; unlike the best rank it does not depend on what is there.

@@ -8,6 +8,8 @@ struct RecallCandidate {
     var row: Int64
     var score: Double
     var parts = RecallHit.Parts()
+    /// The row before it in its namespace, if the query wants to know.
+    var previous: Int64?
 }
 
 extension StoreReader {
@@ -127,16 +129,21 @@ extension StoreReader {
         let limit = Int(StoreReader.limit(query.limit))
         var hits: [RecallHit] = []
         var refused = 0
+        var ids: [Int64: String] = [:]
+        var previous: [Int64?] = []
         for candidate in candidates where hits.count < limit {
             try statement.bind(parts.arguments + [.integer(candidate.row)])
             if try statement.step() {
                 let memory = MemoryRow(statement).memory
                 hits.append(RecallHit(memory: memory, score: candidate.score, parts: candidate.parts))
+                if query.wantsSequence { ids[candidate.row] = memory.id }
+                previous.append(candidate.previous)
             } else {
                 refused += 1
             }
             statement.reset()
         }
+        for (place, row) in previous.enumerated() { hits[place].follows = row.flatMap { ids[$0] } }
         let sorted = hits.enumerated().sorted { left, right in
             if left.element.score != right.element.score { return left.element.score > right.element.score }
             return left.element.memory.id.utf8.lexicographicallyPrecedes(right.element.memory.id.utf8)

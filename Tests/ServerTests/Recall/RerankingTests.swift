@@ -105,6 +105,39 @@ private final class NumberReranker: TextReranking {
         }
     }
 
+    /// Stores turns in `ops`, and returns what the reranker adds to each for the question.
+    private static func shares(_ turns: [(title: String, content: String)], _ question: String) async throws -> [Double]
+    {
+        var shares: [Double] = []
+        try await run { node in
+            for (title, content) in turns {
+                let body = "{'title':'\(title)','content':'\(content)','namespace':'ops'}"
+                await node.expect(201, "POST memories", body, by: "root")
+            }
+            let answer = await node.expect(200, "POST recall", "{'context':'\(question)','explain':true}", by: "a")
+            shares = turns.map { turn in
+                let row = answer["memories"]?.arrayValue?.first { $0["title"]?.stringValue == turn.title }
+                return row?["explain"]?["reranker"]?.doubleValue ?? -1
+            }
+        }
+        return shares
+    }
+
+    @Test func `a turn by the one who is asked about gains, wherever the speaker is written`() async throws {
+        let inContent = [("a", "[May] Ana: boat Ben 0"), ("b", "[May] Ben: boat Ana 0")]
+        let inTitle = [("Ana", "boat Ben 0"), ("Ben", "boat Ana 0")]
+        for (turns, question) in [(inContent, "which boat has ben"), (inTitle, "Which boat has Ben?")] {
+            let shares = try await Self.shares(turns, question)
+            #expect(abs(shares[1] - shares[0] - 0.15) < 0.001, "\(question)")
+        }
+    }
+
+    @Test func `a reply gains from the turn that asked, and what follows a statement does not`() async throws {
+        let asked = try await Self.shares([("a", "Which boat, 20?"), ("b", "That boat, 0")], "boat")
+        let told = try await Self.shares([("a", "Which boat, 20."), ("b", "That boat, 0")], "boat")
+        #expect(asked[0] == told[0] && abs(asked[1] - told[1] - 0.6) < 0.001)
+    }
+
     @Test func `a request overrules the node, on every surface`() async throws {
         try await Self.run(NumberReranker(), { $0.isDefault = false }) { node in
             #expect(await node.expect(200, Self.recall, by: "a")["mode"] == "keyword")

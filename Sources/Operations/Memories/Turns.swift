@@ -1,0 +1,62 @@
+/// What the reranker cannot see in a turn of a conversation: who speaks, and which question it replies to.
+///
+/// To the model *Ana: I moved* and *Ben: You moved, Ana?* are equally about Ana, and the second is more like the question.
+
+enum Turns {
+    /// A speaker is named within so many bytes of the beginning.
+    private static let headingBytes = 80
+    /// A turn asks something if a question ends within so many bytes of its end.
+    private static let endingBytes = 160
+    /// What is stored later than this is no reply.
+    private static let replySecondsMax: Int64 = 3_600
+
+    /// For each memory, whether it is by somebody whom the question names.
+    ///
+    /// Speakers are looked for at the beginning of the contents, and in the titles only if none is found there: the
+    /// title of a turn may name both sides of the conversation.
+    static func areByNamed(_ memories: [Memory], in question: String) -> [Bool] {
+        let asked = words(of: question.prefix(1_000))
+        let lowered = Set(asked.map { $0.lowercased() })
+        let byContent = memories.map { speaker(of: $0.content).map(lowered.contains) ?? false }
+        if byContent.contains(true) { return byContent }
+        let names = Set(asked.indices.dropFirst().filter { isName(at: $0, of: asked) }.map { asked[$0] })
+        return memories.map { !names.isDisjoint(with: words(of: $0.title.prefix { $0 != ":" })) }
+    }
+
+    /// Whether `reply`, which was stored directly after `turn`, is likely to answer it.
+    static func isReply(_ reply: Memory, to turn: Memory) -> Bool {
+        let ending = Array(turn.content.utf8.suffix(endingBytes)) + [UInt8(ascii: " ")]
+        // Not the question mark of an address.
+        guard zip(ending, ending.dropFirst()).contains(where: { $0 == UInt8(ascii: "?") && $1 <= UInt8(ascii: "\"") }),
+            let asked = Timestamp.instant(turn.createdAt), let replied = Timestamp.instant(reply.createdAt)
+        else { return false }
+        return abs(replied.seconds - asked.seconds) <= replySecondsMax
+    }
+
+    /// In lower case: *ana* of `Ana: …`, `[8 May] Ana Lee: …`, `Ana (10:30): …` and `8 May 2023, Ana: …`.
+    private static func speaker(of content: String) -> String? {
+        let start = Array(content.utf8.prefix(headingBytes))
+        var (heading, depth) = ([UInt8](), 0)
+        for (byte, next) in zip(start, start.dropFirst()) {
+            if "[(".utf8.contains(byte) { depth += 1 }
+            if depth == 0, byte == UInt8(ascii: ":"), next <= UInt8(ascii: " ") {
+                let last = heading.split { ",|-".utf8.contains($0) }.last ?? []
+                let name = words(of: String(decoding: last, as: UTF8.self)[...]).drop { $0.allSatisfy(\.isNumber) }
+                let isName = name.count == 1 || (name.count <= 3 && name.allSatisfy { $0.first?.isUppercase == true })
+                return isName ? name.first?.lowercased() : nil
+            }
+            if depth == 0 { heading.append(byte) }
+            if "])".utf8.contains(byte) { depth = max(0, depth - 1) }
+        }
+        return nil
+    }
+
+    /// A word with a capital, unless it stands beside a number as a month does.
+    private static func isName(at place: Int, of words: [Substring]) -> Bool {
+        let around = words[(place - 1)...].prefix(3)
+        return words[place].count > 1 && words[place].first?.isUppercase == true
+            && !around.contains { $0.first?.isNumber == true }
+    }
+
+    private static func words(of text: Substring) -> [Substring] { text.split { !$0.isLetter && !$0.isNumber } }
+}

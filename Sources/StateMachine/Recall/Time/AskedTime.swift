@@ -1,0 +1,173 @@
+/// What a question says about time, and how well a memory fits that.
+///
+/// docs/recall.md lists what is understood, and docs/ranking.md has the rules for the fit.
+
+enum AskedTime: Hashable {
+    /// Days since 1970, in any of these periods.
+    case within([ClosedRange<Int>])
+    /// *Before the move*: the store has to say when that was.
+    case beside(event: String, isBefore: Bool)
+    /// *When did …?* A memory that names a time is more likely to answer.
+    case unknown
+
+    /// A longer text is no question but a piece of context, and a date in it is not what it asks about.
+    static let questionBytesMax = 400
+    /// Where a period has no beginning or no end: the years 1000 and 9999.
+    static let allDays = -354_285...2_932_896
+    /// How many years back *in May* may be meant.
+    private static let yearsBack = 10
+    private static let pastWords: Set<String> = ["did", "was", "were", "had", "has", "happened", "said", "went"]
+
+    /// - Parameter today: days since 1970.
+    /// - Returns: nil for a question that says nothing about time.
+    init?(_ question: String, today: Int) {
+        guard question.utf8.count <= Self.questionBytesMax else { return nil }
+        let reader = TimeReader(TimeToken.all(in: question, bytesMax: Self.questionBytesMax), today: today)
+        let isPast = reader.tokens.contains { Self.pastWords.contains($0.word) }
+        // *What do we do on Friday?* and *Who has a birthday in May?* do not ask what was stored then.
+        let isOnce = reader.tokens.contains { Self.pastWords.contains($0.word) && $0.word != "has" }
+        let periods = Self.periods(reader, isPast: isOnce)
+        if !periods.isEmpty {
+            self = .within(periods)
+        } else if isPast, Self.asksWhen(reader) {
+            self = .unknown
+        } else if isOnce, let event = Self.event(in: question, reader) {
+            self = event
+        } else {
+            return nil
+        }
+    }
+
+    /// The words and numbers of times that count from today, in lower case: *3*, *days* and *ago*.
+    static func relativeWords(in question: String) -> Set<String> {
+        let reader = TimeReader(TimeToken.all(in: question, bytesMax: questionBytesMax), today: 0)
+        let tokens = reader.mentions.filter { $0.kind == .relative }.flatMap { reader.tokens[$0.tokens] }
+        return Set(tokens.map { token in token.number.map { "\($0)" } ?? token.word })
+    }
+
+    private static func periods(_ reader: TimeReader, isPast: Bool) -> [ClosedRange<Int>] {
+        var periods: [ClosedRange<Int>] = []
+        var rest = reader.mentions[...]
+        while var mention = rest.popFirst() {
+            var lead = mention.tokens.lowerBound - 1
+            if reader[lead].word == "the" { lead -= 1 }
+            var word = reader[lead].word
+            if ["between", "from"].contains(word), let end = rest.first,
+                ["and", "to", "until"].contains(reader[mention.tokens.upperBound].word)
+            {
+                // In *between 3 May and 9 June 2023* the first has the year of the second.
+                let again = TimeReader(reader.tokens, today: end.days.lowerBound - 90)
+                let start = mention.kind == .yearly ? again.mention(at: mention.tokens.lowerBound) ?? mention : mention
+                mention.days = min(start.days.lowerBound, end.days.lowerBound)...end.days.upperBound
+                (mention.kind, word) = (end.kind, "")
+                rest.removeFirst()
+            }
+            guard isPast || mention.kind == .absolute || mention.kind == .relative else { continue }
+            if let side = side(word, of: mention.days, measure: reader[lead - 1]) {
+                periods.append(side)
+            } else if mention.kind == .yearly {
+                periods += (0...yearsBack).map { shifted(mention.days, years: -$0) }
+            } else {
+                periods.append(mention.days)
+            }
+        }
+        return periods
+    }
+
+    /// The days before or after others; nil if the word asks for neither.
+    /// - Parameter measure: the token before the word: *the week before 9 June* is less than all that came before.
+    private static func side(_ word: String, of days: ClosedRange<Int>, measure: TimeToken) -> ClosedRange<Int>? {
+        let isShort = measure.weekday != nil || [.day, .week, .weekend].contains(measure.unit)
+        let (first, last) = (days.lowerBound, days.upperBound)
+        let reach = measure.word == "weeks" ? 28 : 7
+        return switch word {
+        case "before" where isShort: (first - reach)...first
+        case "after" where isShort: last...(last + reach)
+        case "before": min(allDays.lowerBound, first - 1)...(first - 1)
+        case "until": min(allDays.lowerBound, last)...last
+        case "after": (last + 1)...max(allDays.upperBound, last + 1)
+        case "since": first...max(allDays.upperBound, first)
+        default: nil
+        }
+    }
+
+    private static func shifted(_ days: ClosedRange<Int>, years: Int) -> ClosedRange<Int> {
+        let ends = [days.lowerBound, days.upperBound].map { number in
+            var date = CalendarDate(number: number)
+            date.year += years
+            return date.number
+        }
+        return ends[0]...max(ends[0], ends[1])
+    }
+
+    private static func asksWhen(_ reader: TimeReader) -> Bool {
+        let start = ["in", "on"].contains(reader[0].word) ? 1 : 0
+        let (first, second) = (reader[start].word, reader[start + 1].word)
+        return (first == "when" && pastWords.contains(second))
+            || (["what", "which"].contains(first) && ["date", "day", "month", "year"].contains(second))
+            || (first == "how" && second == "long" && reader[start + 2].word == "ago")
+    }
+
+    /// The words behind *before*, *after* or *since*, to the end of their part of the sentence.
+    private static func event(in question: String, _ reader: TimeReader) -> AskedTime? {
+        guard let place = reader.tokens.firstIndex(where: { ["before", "after", "since"].contains($0.word) })
+        else { return nil }
+        let clause = reader.tokens[(place + 1)...].prefix { !$0.followsStop }
+        guard let first = clause.first, let last = clause.last else { return nil }
+        let words = Array(question.utf8)[first.bytes.lowerBound..<last.bytes.upperBound]
+        return .beside(event: String(decoding: words, as: UTF8.self), isBefore: reader[place].word == "before")
+    }
+}
+
+/// The times of one memory: when it was written, and those that its text tells of.
+struct MemoryTimes {
+    /// The day of `created_at`, and the date that the text is headed by, as an imported diary or conversation is.
+    private(set) var written: [Int]
+    private(set) var mentioned: [ClosedRange<Int>] = []
+
+    /// Of title and of content; what stands further behind is not read.
+    static let bytesMax = 2_048
+    /// A date among so many first tokens of the content is a heading: `[1:56 pm on 8 May 2023] Ana: …`.
+    private static let headingTokens = 6
+    /// People tell of things for about a week after they happened.
+    static let daysLate = 7
+
+    /// - Parameter created: days since 1970.
+    init(title: String, content: String, created: Int) {
+        written = [created]
+        let texts = [title, content].map { TimeToken.all(in: $0, bytesMax: Self.bytesMax) }
+        var mentions = texts.map { TimeReader($0, today: created).mentions }
+        for (text, reach) in [(0, Int.max), (1, Self.headingTokens)] {
+            guard let first = mentions[text].first(where: { $0.kind == .absolute && $0.days.count == 1 }),
+                first.tokens.lowerBound < reach
+            else { continue }
+            mentions[text].removeAll { $0 == first }
+            if !written.contains(first.days.lowerBound) { written.append(first.days.lowerBound) }
+        }
+        mentioned = mentions.joined().map(\.days)
+        for heading in written.dropFirst() {
+            mentioned += TimeReader(texts[1], today: heading).mentions.filter { $0.kind != .absolute }.map(\.days)
+        }
+    }
+
+    /// From 0 to 1.
+    func fit(_ periods: [ClosedRange<Int>]) -> Double {
+        var best = 0.0
+        for period in periods {
+            for day in written { best = max(best, Self.fit(writtenOn: day, period)) }
+            for days in mentioned where days.overlaps(period) {
+                // *Last week* may be the day that is asked for; *last year* hardly says so.
+                let isMostlyInside = 2 * days.clamped(to: period).count >= days.count
+                best = max(best, isMostlyInside ? 1 : days.count <= 7 ? 0.75 : days.count <= 31 ? 0.5 : 0)
+            }
+        }
+        return best
+    }
+
+    /// A day too early counts half, because the writer's days are not those of UTC.
+    private static func fit(writtenOn day: Int, _ period: ClosedRange<Int>) -> Double {
+        if period.contains(day) { return 1 }
+        if day < period.lowerBound { return day == period.lowerBound - 1 ? 0.5 : 0 }
+        return 0.5 * max(0, 1 - Double(day - period.upperBound - 1) / Double(daysLate))
+    }
+}

@@ -1,0 +1,48 @@
+/// Days of the calendar, as recall reckons with them: in UTC, and counted from 1970-01-01.
+
+struct CalendarDate: Hashable {
+    var year: Int
+    /// From 1. One beyond the year counts on into the next, and one before it into the last.
+    var month: Int
+    var day = 1
+
+    /// Days since 1970.
+    var number: Int {
+        let years = (month - 1 - Self.remainder(month - 1, 12)) / 12
+        return Int(
+            Timestamp.daysSinceEpoch(year: Int64(year + years), month: Int64(month - 12 * years), day: Int64(day)))
+    }
+
+    /// The days of its month and of those that follow.
+    func months(_ count: Int = 1) -> ClosedRange<Int> {
+        CalendarDate(year: year, month: month).number...(CalendarDate(year: year, month: month + count).number - 1)
+    }
+
+    var exists: Bool { (1...12).contains(month) && day >= 1 && months().contains(number) }
+
+    /// 0 is Monday; 1970 began on a Thursday.
+    static func weekday(of number: Int) -> Int { remainder(number + 3, 7) }
+
+    /// Never negative, unlike `%`.
+    static func remainder(_ value: Int, _ divisor: Int) -> Int { (value % divisor + divisor) % divisor }
+}
+
+extension CalendarDate {
+    /// - Parameter number: days since 1970.
+    init(number: Int) {
+        // 400 years have 146 097 days, so the guess is off by a year at most.
+        var year = 1970 + number * 400 / 146_097 + 1
+        while CalendarDate(year: year, month: 1).number > number { year -= 1 }
+        let month = (1...12).last { CalendarDate(year: year, month: $0).number <= number } ?? 1
+        self.init(year: year, month: month, day: number - CalendarDate(year: year, month: month).number + 1)
+    }
+
+    /// - Parameter packed: a `SortableTime`.
+    init(packed: UInt64) {
+        let date = Int(packed / 1_000_000)
+        self.init(year: date / 10_000, month: date / 100 % 100, day: date % 100)
+    }
+
+    /// Its first second as a `SortableTime`.
+    var packed: UInt64 { UInt64(max(0, year * 10_000 + month * 100 + day)) * 1_000_000 }
+}

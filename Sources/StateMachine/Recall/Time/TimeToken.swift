@@ -1,0 +1,102 @@
+/// A text cut into words and numbers, for finding the times that it mentions.
+
+struct TimeToken {
+    enum Unit { case day, week, weekend, month, year }
+
+    /// In lower case. Empty for a number, and for a word with letters beyond ASCII.
+    var word = ""
+    /// Of at most four digits.
+    var number: Int?
+    var digits = 0
+    var isCapital = false
+    /// What ties it to the token before: the byte between them, as in `2023-05` or `v1.2`, or 0 when there is none,
+    /// as in `5th`. nil when a blank or several bytes stand between.
+    var tie: UInt8?
+    /// Whether the sentence or a part of it ends before this token.
+    var followsStop = false
+    /// Its bytes in the text.
+    var bytes = 0..<0
+
+    static func all(in text: some Sequence<UInt8>) -> [TimeToken] {
+        let bytes = Array(text)
+        var tokens: [TimeToken] = []
+        var (start, gapStart) = (0, 0)
+        while start < bytes.count {
+            guard let isNumber = isDigit(bytes[start]) else {
+                start += 1
+                continue
+            }
+            let end = bytes[start...].firstIndex { isDigit($0) != isNumber } ?? bytes.count
+            let (run, gap) = (bytes[start..<end], bytes[gapStart..<start])
+            var token = TimeToken(bytes: start..<end)
+            if isNumber {
+                token.digits = run.count
+                if run.count <= 4 { token.number = run.reduce(0) { 10 * $0 + Int($1 - 0x30) } }
+            } else if run.allSatisfy({ $0 < 0x80 }) {
+                token.word = String(decoding: run.map { $0 | 0x20 }, as: UTF8.self)
+                token.isCapital = bytes[start] & 0x20 == 0
+            }
+            if !tokens.isEmpty, gap.count <= 1, gap.allSatisfy({ $0 > 0x20 }) { token.tie = gap.first ?? 0 }
+            token.followsStop = token.tie == nil && gap.contains { ",.;:?!\n".utf8.contains($0) }
+            tokens.append(token)
+            (start, gapStart) = (end, end)
+        }
+        return tokens
+    }
+
+    /// false for a letter, nil for what separates. Bytes beyond ASCII are letters, so that *mañana* is one word.
+    private static func isDigit(_ byte: UInt8) -> Bool? {
+        if byte &- 0x30 < 10 { return true }
+        return (byte | 0x20) &- 0x61 < 26 || byte >= 0x80 ? false : nil
+    }
+
+    /// Cuts at most so many bytes of a text. Typographic quotes, dashes and blanks separate as plain ones do.
+    static func all(in text: String, bytesMax: Int) -> [TimeToken] {
+        var bytes = Array(text.utf8.prefix(bytesMax))
+        for place in bytes.indices {
+            let isMark = bytes[place...].starts(with: [0xE2, 0x80]) && place + 2 < bytes.count
+            let length = isMark ? 3 : bytes[place...].starts(with: [0xC2, 0xA0]) ? 2 : 0
+            for offset in 0..<length { bytes[place + offset] = 0x20 }
+        }
+        return all(in: bytes)
+    }
+
+    var year: Int? { number.flatMap { digits == 4 && (1900...2199).contains($0) ? $0 : nil } }
+    /// From 1, by its name or the usual short form.
+    var month: Int? { Self.months[word] }
+    var isShortMonth: Bool { word == "sept" || (word.utf8.count == 3 && word != "may") }
+    /// 0 is Monday.
+    var weekday: Int? { Self.weekdays[word] }
+    /// The month in which it begins, north of the equator. Winter begins in the year before the one it is named after.
+    var season: Int? { Self.seasons[word] }
+    var unit: Unit? { Self.units[word] }
+    /// How many it stands for: *few* is 2 to 5.
+    var count: ClosedRange<Int>? { number.map { $0...$0 } ?? Self.counts[word] }
+
+    private static let months: [String: Int] = {
+        let names = "january february march april may june july august september october november december"
+        var months = ["sept": 9]
+        for (place, name) in names.split(separator: " ").enumerated() {
+            months[String(name)] = place + 1
+            months[String(name.prefix(3))] = place + 1
+        }
+        return months
+    }()
+    private static let weekdays = [
+        "monday": 0, "tuesday": 1, "tues": 1, "wednesday": 2, "thursday": 3, "thurs": 3, "friday": 4, "fri": 4,
+        "saturday": 5, "sunday": 6,
+    ]
+    private static let seasons = ["winter": 0, "spring": 3, "summer": 6, "autumn": 9, "fall": 9]
+    private static let units: [String: Unit] = [
+        "day": .day, "days": .day, "week": .week, "weeks": .week, "weekend": .weekend, "weekends": .weekend,
+        "month": .month, "months": .month, "year": .year, "years": .year,
+    ]
+    private static let counts: [String: ClosedRange<Int>] = {
+        var counts = ["a": 1...1, "couple": 2...3, "few": 2...5, "several": 2...7]
+        let names = "one two three four five six seven eight nine ten eleven twelve"
+        for (place, name) in names.split(separator: " ").enumerated() {
+            counts[String(name)] = (place + 1)...(place + 1)
+        }
+        return counts
+    }()
+}

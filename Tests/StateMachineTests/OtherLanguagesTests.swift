@@ -1,0 +1,36 @@
+/// Which questions are taken for another language than English, and what is left of their words.
+import Testing
+
+@testable import StateMachine
+
+@Suite struct OtherLanguagesTests {
+    @Test func `fillers go, and names stay as they stand`() {
+        let telling = [
+            "Qu'est-ce qui a causé la panne de db-de-1 ?": "causé panne db-de-1 ?",
+            "Wo ist der Schlüssel?": "schlüssel?",
+            "¿Dónde está la llave?": "llave?", "Где мой ключ": "ключ", "Wer ist das?": "Wer ist das?", "钥匙在哪里": "钥匙在哪里",
+        ]
+        for (question, words) in telling { #expect(OtherLanguages.tellingWords(of: question) == words) }
+    }
+
+    @Test(arguments: ["die casting", "Who was in the war?", "Is my son in Los Angeles?", "café menu", "db1:8080", ""])
+    func `what may be English is left alone`(question: String) {
+        #expect(OtherLanguages.tellingWords(of: question) == nil)
+    }
+
+    @Test func `only a multilingual model changes how such a question is ranked`() throws {
+        let test = try DefaultRecallTests.store()
+        try test.apply(
+            [
+                DefaultRecallTests.storing(storing("filler", content: "wer ist da"), [1, 1, 1, 1]),
+                DefaultRecallTests.storing(storing("answer", content: "Ana spielt Geige"), [1, 1, 0, 0]),
+            ] + (0..<5).map { envelope(.store(storing("other \($0)"))) })
+        var query = RecallQuery(context: "Wer ist Musiker?")
+        query.vector = [1, 0, 0, 0]
+        for (isMultilingual, first) in [(false, "filler"), (true, "answer")] {
+            query.isMultilingual = isMultilingual
+            let found = try test.read { [query] reader throws(StoreError) in try reader.recall(query, now: time(0)) }
+            #expect(found.hits.first?.memory.id == first)
+        }
+    }
+}
