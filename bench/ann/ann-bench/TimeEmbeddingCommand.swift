@@ -1,7 +1,7 @@
 /// The embedder's side of `bench/embedding/compare`: embeds on command, one line in, one line out, so that the script
 /// can let the libraries take turns within one run.
 ///
-///     ["TEXT", ...]   ->   {"kernels": "AVX2", "milliseconds": [...], "vectors": [[...], ...]}
+///     ["TEXT", ...]   ->   {"kernels": "AVX2, 8 bits", "milliseconds": [...], "vectors": [[...], ...]}
 ///
 /// The texts of a line are embedded one by one, in one thread; a time is that of the processor for one text. The
 /// command must print nothing but answers, and do no I/O between two texts of a line.
