@@ -103,7 +103,10 @@ extension MemoryOperations {
             try reader.nearest(vector, late: late, namespace: namespace, now: now.text)
         }
         let threshold = max(threshold ?? Self.duplicateThresholdDefault, Self.duplicateThresholdMin)
-        return found.with(DuplicateCheck(nearest: found.value.found, threshold: Float(threshold)))
+        var nearest = found.value.found
+        // The stored vector may come from other kernels, whose vector of the same text differs in the third digit.
+        if nearest?.memory.title == title, nearest?.memory.content == content { nearest?.cosine = 1 }
+        return found.with(DuplicateCheck(nearest: nearest, threshold: Float(threshold)))
     }
 
     public func stats(_ caller: Caller) async throws(OperationError) -> Stamped<StoreStats> {
