@@ -126,13 +126,17 @@ public final class TextEmbedder: Sendable {
 }
 
 extension MiniLMScratch {
-    /// Groups texts, in their order, into passes that are as full as they can be.
-    /// - Parameter body: returns whether to go on.
-    static func forEachPass(of texts: some Sequence<[Int32]>, _ body: ([[Int32]]) -> Bool) {
+    /// Groups texts, in their order, into passes.
+    /// - Parameters:
+    ///   - tokensEnough: a pass with so many tokens takes no further text.
+    ///   - body: returns whether to go on.
+    static func forEachPass(
+        of texts: some Sequence<[Int32]>, tokensEnough: Int = tokensMax, _ body: ([[Int32]]) -> Bool
+    ) {
         var pass: [[Int32]] = []
         var tokenCount = 0
         for ids in texts {
-            if tokenCount + ids.count > tokensMax {
+            if tokenCount >= tokensEnough || tokenCount + ids.count > tokensMax {
                 guard body(pass) else { return }
                 pass.removeAll(keepingCapacity: true)
                 tokenCount = 0

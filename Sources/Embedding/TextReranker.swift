@@ -16,6 +16,8 @@ import Darwin
 public final class TextReranker: Sendable {
     /// A longer question is cut, special tokens included, so that it leaves room for the text.
     static let questionTokensMax = 64
+    /// A larger pass is no faster for each text, and all of it is lost if the caller's time ends in its middle.
+    private static let passTokensEnough = 48
 
     /// The repository of a known model; for other weights `custom@` and the first digits of their SHA-256.
     public let name: String
@@ -59,7 +61,7 @@ public final class TextReranker: Sendable {
         self.tokenizer = tokenizer
     }
 
-    /// Scores the texts in their order, several in one pass. A score does not depend on the other texts.
+    /// Scores the texts in their order, short ones several in a pass. A score does not depend on the other texts.
     /// - Parameter take: gets the logits of one pass, from about -11 for no answer to 11 for a sure one, and returns
     ///   whether to go on. Question and text together are read up to 256 tokens.
     public func score(_ texts: [String], for question: String, take: ([Float]) -> Bool) {
@@ -68,7 +70,7 @@ public final class TextReranker: Sendable {
             TextReranker.cut(first + tokenizer.ids(of: text).dropFirst(), to: WordPiece.tokensMax)
         }
         scratches.with { scratch in
-            MiniLMScratch.forEachPass(of: pairs) { pass in
+            MiniLMScratch.forEachPass(of: pairs, tokensEnough: TextReranker.passTokensEnough) { pass in
                 let states = model.firstStates(pass[...], secondSegmentStart: first.count, scratch: scratch)
                 return take(logits(of: states, count: pass.count, scratch: scratch))
             }

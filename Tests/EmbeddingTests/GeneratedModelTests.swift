@@ -73,6 +73,13 @@ extension TextReranker {
             return passes.count < 2
         }
         #expect(passes == [1, 1])
+        // Short pairs share a pass only until it is large enough: these have 24 tokens.
+        passes = []
+        reranker.score(Array(repeating: String(repeating: "hill ", count: 20), count: 3), for: "sea") {
+            passes.append($0.count)
+            return true
+        }
+        #expect(passes == [2, 1])
     }
 
     @Test func `vectors of 8-bit weights have a cosine of at least 0.999 to those of floats`() throws {

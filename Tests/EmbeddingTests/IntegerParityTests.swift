@@ -11,7 +11,7 @@ import Testing
     /// Without the rotation of their inputs the kernels reach 0.992.
     private static let cosineMin = 0.997
 
-    /// Short texts are the worst, because the mean over many tokens evens errors out.
+    /// Short texts are among the worst, because the mean over many different tokens evens errors out.
     private static let texts = ["", "ok", "When do we deploy?", "parse() 東京 🙂"]
 
     private static let folders = ModelFolders(environment: ProcessInfo.processInfo.environment)
