@@ -30,6 +30,7 @@ struct EmbeddingBacklog: Sendable {
     func run() async {
         let threads = NIOThreadPool(numberOfThreads: Self.threadCount)
         threads.start()
+        let pace = BacklogPace(appliedIndex: { [store] in store.applied().index })
         var hasLooked = false
         var pause = Self.pause
         while !Task.isCancelled {
@@ -43,7 +44,7 @@ struct EmbeddingBacklog: Sendable {
             do {
                 if !hasLooked { try await lookAtAll() }
                 hasLooked = true
-                while try await next(threads), !Task.isCancelled, isLeader() {}
+                while try await pace.paced({ try await next(threads) }), !Task.isCancelled, isLeader() {}
                 if store.takeRowsWithoutVectorOverflow() { hasLooked = false }
             } catch {
                 // Whoever leads next looks at everything.
