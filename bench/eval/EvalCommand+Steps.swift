@@ -26,7 +26,8 @@ extension EvalCommand {
         // The diary is left out of the fingerprint, because it moves with the day.
         let fingerprint = set.fingerprint
         let today = Int(Date().timeIntervalSince1970) / CalendarTime.secondsPerDay
-        if !languages { set.append(Diary.labelled(today: today, Draw(seed: seed, split: split))) }
+        // With the same seed it would draw the ids that other memories have.
+        if !languages { set.append(Diary.labelled(today: today, Draw(seed: ~seed, split: split))) }
         let asked = kindList
         set.questions.removeAll { !asked.contains($0.kind) }
         let namespaces = Set(set.memories.map(\.namespace)).count
