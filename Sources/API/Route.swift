@@ -51,7 +51,8 @@ struct Route: Sendable {
 
     static let all = Array(
         [
-            compatible, MessageRoutes.ofSDKs, TransferRoutes.ofDatabases, NodeRoutes.all, MembershipRoutes.all,
+            compatible, MessageRoutes.ofSDKs, TransferRoutes.ofDatabases, NodeRoutes.all, ModelRoutes.all,
+            MembershipRoutes.all,
             BackupRoutes.all, RegisterRoutes.all, KeyRoutes.all, AuditRoutes.all, OpenAPIDocument.routes,
         ].joined())
 }

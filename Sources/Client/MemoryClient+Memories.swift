@@ -54,15 +54,18 @@ public struct RecallManner: Hashable, Sendable {
     public var reachesSubtree: Bool
     /// The node's reranker, if it has one, reads the best candidates.
     public var reranks: Bool?
+    /// Each memory has a `snippet`: the passage of its content that fits best.
+    public var quotes: Bool
     public init(
         ranking: String? = nil, explains: Bool = false, touches: Bool = true, reachesSubtree: Bool = false,
-        reranks: Bool? = nil
+        reranks: Bool? = nil, quotes: Bool = false
     ) {
         self.ranking = ranking
         self.explains = explains
         self.touches = touches
         self.reachesSubtree = reachesSubtree
         self.reranks = reranks
+        self.quotes = quotes
     }
 
     func add(to query: inout QueryString) {
@@ -70,6 +73,7 @@ public struct RecallManner: Hashable, Sendable {
         if explains { query.add("explain", "true") }
         if !touches { query.add("touch", "false") }
         if reachesSubtree { query.add("subtree", "true") }
+        if quotes { query.add("snippet", "true") }
         if let reranks { query.add("rerank", reranks ? "true" : "false") }
     }
 }

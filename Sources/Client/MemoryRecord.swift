@@ -26,6 +26,8 @@ public struct MemoryRecord: Hashable, Sendable {
     public var accessCount: Int { fields["access_count"]?.integerValue ?? 0 }
     /// Only recall results have a score.
     public var score: Double? { fields["score"]?.doubleValue }
+    /// Only the results of a recall that asked for it have one.
+    public var snippet: String? { fields["snippet"]?.stringValue }
 
     private func text(_ key: String) -> String { fields[key]?.stringValue ?? "" }
 }

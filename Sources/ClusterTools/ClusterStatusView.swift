@@ -42,7 +42,7 @@ public struct ClusterStatusView: Sendable {
             }
         }
         let tls = TransportText.section(sights.compactMap(\.report))
-        return table.text + otherMembers + storage + tls + peers + keys + clusterWarning
+        return table.text + otherMembers + storage + model + tls + peers + keys + clusterWarning
     }
 
     /// What each node keeps on its disk, and what waits there. Nodes of earlier builds do not say.

@@ -46,7 +46,7 @@ extension Command {
             true
         case .touch, .setRegister, .unlink, .invalidate, .registerEntity, .purge, .collect, .forget, .importRows,
             .unsubscribe, .settle, .setVectors, .push, .notePeers, .askTime, .tellTime, .mergeRows,
-            .migrateRows, .moveIn, .moveSigned, .key, .signer:
+            .migrateRows, .moveIn, .moveSigned, .key, .signer, .setPassages, .useModel, .modelStep:
             false
         }
     }

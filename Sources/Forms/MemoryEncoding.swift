@@ -7,13 +7,16 @@ import Operations
 
 extension JSONWriter {
     /// - Parameter score: written beside the memory's own fields; nil leaves it out.
-    public mutating func memory(_ memory: Memory, score: Double? = nil, explain: JSONValue? = nil) {
-        self.memory(memory, score: score, explain: explain) { _ in }
+    public mutating func memory(
+        _ memory: Memory, score: Double? = nil, explain: JSONValue? = nil, snippet: String? = nil
+    ) {
+        self.memory(memory, score: score, explain: explain, snippet: snippet) { _ in }
     }
 
     /// - Parameter more: writes the members whose keys sort between `last_accessed_at` and `metadata`.
     public mutating func memory(
-        _ memory: Memory, score: Double? = nil, explain: JSONValue? = nil, more: (inout JSONWriter) -> Void
+        _ memory: Memory, score: Double? = nil, explain: JSONValue? = nil, snippet: String? = nil,
+        more: (inout JSONWriter) -> Void
     ) {
         beginObject()
         key("access_count")
@@ -53,6 +56,10 @@ extension JSONWriter {
         if let score {
             key("score")
             double(score)
+        }
+        if let snippet {
+            key("snippet")
+            string(snippet)
         }
         key("source")
         string(memory.source)

@@ -10,7 +10,9 @@ public final class MemoryOperations: Sendable {
     let service: any MemoryService
     let cluster: (any ClusterService)?
     let backups: (any BackupSource)?
-    let embedding: EmbeddingService?
+    private let answeringModel: @Sendable () -> EmbeddingService?
+    /// The cluster may change its model at any time, so one question asks for it once.
+    var embedding: EmbeddingService? { answeringModel() }
     let reranking: RerankingService?
     let options: OperationOptions
     public let peers: PeerFacts?
@@ -20,18 +22,19 @@ public final class MemoryOperations: Sendable {
     /// - Parameters:
     ///   - cluster: nil when membership cannot be seen or changed through this node.
     ///   - embedding: nil when recall goes by words alone.
+    ///   - answeringModel: takes the place of `embedding` where the model can change.
     ///   - reranking: nil when no recall is reranked.
     ///   - peers: nil when there are no stores of v0.6.3 beside this one.
     ///   - backups: nil when this node hands out none.
     public init(
         service: any MemoryService, cluster: (any ClusterService)? = nil, embedding: EmbeddingService? = nil,
-        reranking: RerankingService? = nil,
+        answeringModel: (@Sendable () -> EmbeddingService?)? = nil, reranking: RerankingService? = nil,
         options: OperationOptions = OperationOptions(), peers: PeerFacts? = nil, backups: (any BackupSource)? = nil
     ) {
         self.service = service
         self.cluster = cluster
         self.backups = backups
-        self.embedding = embedding
+        self.answeringModel = answeringModel ?? { embedding }
         self.reranking = reranking
         self.options = options
         self.peers = peers

@@ -24,6 +24,9 @@ public final class RerankingService: Sendable {
     public struct Options: Hashable, Sendable {
         /// Whether a recall that does not say is reranked.
         public var isDefault = true
+        /// It is not while a multilingual model answers, because an English reranker would undo what that finds in other
+        /// languages.
+        public var yieldsToMultilingual = false
         /// So many of the best candidates are read.
         public var candidatesMax = 30
         /// What a recall may spend on waiting for the reranker and on being read.

@@ -87,6 +87,9 @@ public struct NodeStatus: Sendable {
     public var uptimeMilliseconds: UInt64
     /// What recall knows on this node: memories, and how many of them have a vector. nil: it computes none.
     public var vectors: VectorReport?
+    public var models = ModelStanding()
+    /// The same of the model that the cluster is changing to, if this node has loaded it.
+    public var nextVectors: VectorReport?
     /// This node's clock beside what the nodes agree on.
     public var clock = Clock()
 

@@ -9,13 +9,13 @@ import ModelHub
 struct ModelCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "model",
-        abstract: "Fetch and list the models that recall finds and ranks with.",
+        abstract: "Fetch, list and choose the models that recall finds and ranks with.",
         discussion: """
             mneme model fetch
-            mneme model fetch e5-small-v2 && mneme serve --model e5-small-v2
+            mneme model fetch e5-small-v2 && mneme model use e5-small-v2
             mneme model list
             """,
-        subcommands: [Fetch.self, List.self])
+        subcommands: [Fetch.self, List.self, ModelUseCommand.self])
 
     /// Where a node with this environment looks for the model.
     private static func folder(of model: KnownModel) throws(ToolError) -> String {
@@ -70,6 +70,9 @@ struct ModelCommand: AsyncParsableCommand {
         private func advice(_ model: KnownModel, _ folder: String) -> String {
             if directory == nil, model == .defaultEmbedder || model == .defaultReranker {
                 return "nodes use it from their next start"
+            }
+            if directory == nil, model.role == .embedder {
+                return "use it with: mneme model use \(model.name), or mneme serve --model \(model.name)"
             }
             let flag = model.role == .reranker ? "--rerank-model" : "--model"
             return "use it with: mneme serve \(flag) \(directory == nil ? model.name : folder.shellWord)"

@@ -72,6 +72,7 @@ struct RecallCommand: AsyncParsableCommand {
     @Option(name: .long, help: "default, compat, keyword or vector.") var ranking: String?
     @Flag(name: .long, help: "The namespace stands for everything below it too.") var subtree = false
     @Flag(name: .long, help: "Say what each score is made of.") var explain = false
+    @Flag(name: .long, help: "Show the passage that fits best instead of the beginning.") var snippet = false
     @Flag(name: .long, help: "Do not count this as use of the memories.") var noTouch = false
     @Flag(inversion: .prefixedNo, help: "Have the reranker read the best candidates. (default: as the node is set)")
     var rerank: Bool?
@@ -84,7 +85,8 @@ struct RecallCommand: AsyncParsableCommand {
         let page = try await client.memoryClient().recall(
             context, filter, budgetTokens: budgetTokens,
             manner: RecallManner(
-                ranking: ranking, explains: explain, touches: !noTouch, reachesSubtree: subtree, reranks: rerank),
+                ranking: ranking, explains: explain, touches: !noTouch, reachesSubtree: subtree, reranks: rerank,
+                quotes: snippet),
             consistency: read.consistency)
         if client.json {
             Output.json(page.document.text)

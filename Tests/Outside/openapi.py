@@ -206,6 +206,9 @@ def node(call):
     assert call("getRegister", key="r") == b"\0\xff"
     assert call("getBackup").startswith(b"manifest.json")
     call("forgetPeer", address="unknown", expect=[404])
+    call("useModel", {"name": "e5-small-v2"}, expect=[409])
+    assert "lack" in call("useModel", {"name": "e5-small-v2", "force": True})["warning"]
+    assert call("getStatus")["model"]["nodes"]
 
 
 def members(call, nodes):

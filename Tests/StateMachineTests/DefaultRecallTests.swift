@@ -331,13 +331,14 @@ import Testing
         noticed.add(9)
         #expect(noticed.take(9) == [9] && noticed.take(9) == [])
         // Where nobody takes, what does not wait any more is forgotten; and what is too much is told.
+        noticed.isPartial = false
         noticed.add(-1)
         for row in 1...100_000 {
             noticed.add(Int64(row))
             noticed.remove(Int64(row))
         }
-        #expect(noticed.take(2) == [-1] && noticed.count == 0 && !noticed.hasOverflowed)
+        #expect(noticed.take(2) == [-1] && noticed.count == 0 && !noticed.isPartial)
         for row in 0...NoticedRows.countMax { noticed.add(Int64(row)) }
-        #expect(noticed.hasOverflowed && noticed.count == NoticedRows.countMax)
+        #expect(noticed.isPartial && noticed.count == NoticedRows.countMax)
     }
 }

@@ -10,17 +10,11 @@ import Testing
 
     init() throws { test = try TestStore() }
 
-    private func raise(to level: UInt16) throws {
-        let index = test.store.applied().index + 1
-        _ = try test.store.apply([
-            LogCommand(index: index, term: 1, kind: .configuration(featureLevel: level), command: [1])
-        ])
-    }
-
-    @Test func `keys may be required while rows are still migrated, and the nodes' own work goes on`() throws {
-        try raise(to: FeatureLevel.baseline)
+    @Test(arguments: [FeatureLevel.keys, FeatureLevel.models])
+    func `keys may be required while rows are still migrated, and the nodes' own work goes on`(level: UInt16) throws {
+        try test.raise(to: FeatureLevel.baseline)
         try test.apply((0..<1_001).map { envelope(.store(storing("m\($0)"))) })
-        try raise(to: FeatureLevel.keys)
+        try test.raise(to: level)
         try test.apply(.key(.create(key, isGradual: false)))
         try test.reopen()
         #expect(try test.read { $0.cutter == nil && $0.hasKeys })
@@ -29,12 +23,12 @@ import Testing
         }
         try test.reopen()
         #expect(try test.read { $0.cutter != nil && $0.hasKeys })
-        #expect(test.store.keyRing().keys == [key])
+        #expect(test.store.keyRing().keys == [key] && test.store.featureLevel() == level)
         #expect(try test.apply(.store(storing("a"))) == .refused(.notAdmitted, detail: ""))
     }
 
     @Test func `who asked is forgotten with the changes`() throws {
-        try raise(to: FeatureLevel.keys)
+        try test.raise(to: FeatureLevel.keys)
         try test.apply(.key(.create(key, isGradual: false)))
         try test.apply(
             (0..<70).map { number -> CommandEnvelope in

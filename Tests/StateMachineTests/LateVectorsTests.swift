@@ -100,7 +100,7 @@ import VectorIndex
         var late = LateVectors()
         late.vectors = Dictionary(uniqueKeysWithValues: wanted.map { ($0, [0, 1, 0, 0]) })
         let view = try test.read { [late] reader throws(StoreError) in
-            try reader.view(late, for: RecallQuery(context: ""), now: time(0)).view
+            try reader.view(late, for: RecallQuery(context: ""), hasPassages: true, now: time(0)).view
         }
         // As the backlog brings them.
         let items = ["a", "b"].map { id in

@@ -7,25 +7,18 @@ import Testing
     private let test: TestStore
     init() throws { test = try TestStore() }
 
-    private func raise(to level: UInt16) throws {
-        let index = test.store.applied().index + 1
-        _ = try test.store.apply([
-            LogCommand(index: index, term: 1, kind: .configuration(featureLevel: level), command: [1])
-        ])
-    }
-
     @Test(arguments: [3, 4] as [UInt16])
     func `an entry means what it meant at its level`(level: UInt16) throws {
-        try raise(to: level)
+        try test.raise(to: level)
         try test.apply(.storeBatch([storing("a", content: "old plan"), storing("b", content: "old friend")]))
         let forget = ForgetCommand(namespace: nil, tier: nil, pattern: "old plan", archives: true, at: time(1))
         #expect(try test.apply(.forget(forget)) == .counted(level == 3 ? 2 : 1))
     }
 
     @Test func `the level may rise while rows are still migrated`() throws {
-        try raise(to: FeatureLevel.baseline)
+        try test.raise(to: FeatureLevel.baseline)
         try test.apply((0..<1_001).map { envelope(.store(storing("m\($0)", content: "C++"))) })
-        try raise(to: FeatureLevel.rules)
+        try test.raise(to: FeatureLevel.rules)
         try test.reopen()
         #expect(test.store.featureLevel() == FeatureLevel.rules)
         #expect(try test.read { $0.cutter == nil })
@@ -36,7 +29,7 @@ import Testing
 
     @Test(arguments: [false, true])
     func `a retry through a node on the other side of the raise happens once`(isFirstAware: Bool) throws {
-        try raise(to: FeatureLevel.rules)
+        try test.raise(to: FeatureLevel.rules)
         let unaware = envelope(.setRegister(SetRegisterCommand(key: "r", value: [1], expectedVersion: 0)), key: "k")
         var aware = unaware
         (aware.caller, aware.terms) = ("ada", CommandTerms())
@@ -45,7 +38,7 @@ import Testing
     }
 
     @Test func `another store makes a link valid again by saying so and not by repeating it`() throws {
-        try raise(to: FeatureLevel.rules)
+        try test.raise(to: FeatureLevel.rules)
         let key = LinkKey(sourceID: "a", targetID: "b", relation: "related_to")
         try test.apply(.storeBatch([storing("a"), storing("b")]))
         for (told, end) in [(time(1), time(1)), (nil, time(1)), (LinkKey.openEnd, nil)] as [(String?, String?)] {
@@ -59,7 +52,7 @@ import Testing
     }
 
     @Test func `the lists of an export are the same when read row by row`() throws {
-        try raise(to: FeatureLevel.rules)
+        try test.raise(to: FeatureLevel.rules)
         try test.apply(.storeBatch((0..<9).map { storing("m\($0)", expiresAt: $0 < 3 ? time(1) : nil) }))
         for number in 0..<8 {
             let key = LinkKey(sourceID: "m8", targetID: "m\(number)", relation: "related_to")
@@ -85,7 +78,7 @@ import Testing
     /// it cannot split either.
     @Test(arguments: [30, 400, 5_000])
     func `recall search and list agree on what exists under random filters`(size: Int) throws {
-        try raise(to: FeatureLevel.rules)
+        try test.raise(to: FeatureLevel.rules)
         var state = UInt64(size)
         func draw(_ bound: Int) -> Int {
             state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407

@@ -46,6 +46,12 @@ final class TestStore {
         store = try MemoryStore.open(directory: directory.path, options: options)
     }
 
+    func raise(to level: UInt16) throws {
+        let index = store.applied().index + 1
+        _ = try store.apply([LogCommand(index: index, term: 1, kind: .configuration(featureLevel: level), command: [1])]
+        )
+    }
+
     /// Applies commands as one batch.
     @discardableResult
     func apply(_ commands: [CommandEnvelope], term: UInt64 = 1, mayStayOpen: Bool = false) throws -> [Outcome] {

@@ -80,7 +80,7 @@ import VectorIndex
         try Self.wait(test) { $0.unlinked == 0 }
         try test.reopen()
         #expect(test.store.takeVectorNote() == nil)
-        let index = try #require(test.store.index.vectorIndex)
+        let index = try #require(test.store.index.vectorIndexes.first)
         #expect(index.slotCount == 510 && index.unlinkedCount == 0, "nothing was made anew")
         #expect(try VectorIndexFile.open(Self.file(test)).coveredIndex > 1)
         #expect(try test.store.problems() == [])
@@ -139,21 +139,21 @@ import VectorIndex
     @Test func `what is removed makes room, while writes and reads go on`() throws {
         let test = try Self.store()
         try Self.fill(test, 0..<3_000)
-        let large = test.store.index.vectorIndex
+        let large = test.store.index.vectorIndexes.first
         for first in stride(from: 0, to: 1_600, by: 100) {
             try test.apply((first..<first + 100).map { envelope(.delete(DeleteCommand(id: "m\($0)"))) })
         }
         // Writes meanwhile, so that the compact copy has something to catch up with.
         for number in stride(from: 3_000, to: 5_000, by: 5) {
-            if test.store.index.vectorIndex !== large { break }
+            if test.store.index.vectorIndexes.first !== large { break }
             try Self.fill(test, number..<number + 5)
             try test.apply(.delete(DeleteCommand(id: "m\(number)")))
             #expect(try Self.nearest(test, number + 4) == "m\(number + 4)")
             #expect(try Self.nearest(test, number) != "m\(number)")
         }
-        try Self.wait(test) { _ in test.store.index.vectorIndex !== large }
+        try Self.wait(test) { _ in test.store.index.vectorIndexes.first !== large }
         // More than a thousand were removed when the copy began; hardly any was written after it.
-        let (before, now) = (try #require(large), try #require(test.store.index.vectorIndex))
+        let (before, now) = (try #require(large), try #require(test.store.index.vectorIndexes.first))
         #expect(now.slotCount + 900 < before.slotCount)
         try Self.wait(test) { $0.unlinked == 0 }
         #expect(try test.store.problems() == [])
@@ -182,12 +182,12 @@ import VectorIndex
         let snapshot = try source.store.prepareSnapshot()().get()
         let path = target.store.incomingSnapshotPath(identifier: 1)
         try FileManager.default.copyItem(atPath: snapshot.path, toPath: path)
-        let slot = target.store.index.vectorIndex?.slot(of: 10)
+        let slot = target.store.index.vectorIndexes.first?.slot(of: 10)
         try target.store.install(snapshotPath: path, index: snapshot.index, term: snapshot.term)
         #expect(try target.store.problems() == [])
         #expect(try Self.nearest(target, 1_005) == "m5" && Self.nearest(target, 2_000) == "new")
         #expect(try Self.nearest(target, 3) != "m3")
-        #expect(target.store.index.vectorIndex?.slot(of: 10) == slot && slot != nil)
+        #expect(target.store.index.vectorIndexes.first?.slot(of: 10) == slot && slot != nil)
         try target.reopen()
         #expect(try target.store.problems() == [])
     }

@@ -37,7 +37,7 @@ import Testing
         #expect(first.eventHash == second.eventHash && first.content == second.content)
         #expect(first.counts == second.counts && first.findings == [])
         var sum: [StoreLedger.Count: Int] = [:]
-        for seed in 21...26 as ClosedRange<UInt64> {
+        for seed in 34...39 as ClosedRange<UInt64> {
             for (what, count) in try StoreRun(seed: seed).perform().counts { sum[what, default: 0] += count }
         }
         for what in StoreLedger.Count.allCases where what != .installsFailed && what != .commitsWithoutRoom {

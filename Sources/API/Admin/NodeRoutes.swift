@@ -30,6 +30,7 @@ enum NodeRoutes {
             "first_index": .number(status.firstIndex), "last_index": .number(status.lastIndex),
             "leader_id": .number(status.leaderID), "log_bytes": .number(status.logBytes),
             "membership": .string(status.membership), "node_id": .number(status.nodeID),
+            "model": ModelRoutes.document(status, call),
             "peers": .array(status.members.map(MembershipRoutes.document)), "role": .string(status.role),
             "storage": storageDocument(status.storage), "tls": tls,
             "term": .number(status.term), "uptime_ms": .number(status.uptimeMilliseconds),
@@ -67,7 +68,7 @@ enum NodeRoutes {
         [
             "count": .integer(Int64(report.vectors)), "memories": .integer(Int64(report.rows)),
             "unlinked": .integer(Int64(report.unlinked)), "memory_bytes": .integer(Int64(report.bytes)),
-            "refused": .integer(Int64(report.refused)),
+            "passages": .integer(Int64(report.passages)), "refused": .integer(Int64(report.refused)),
             "last_refusal": .nullable(report.refusal),
         ]
     }

@@ -70,6 +70,7 @@ enum MemoryDescriptions {
         "explain?": .flag.note("Each memory says what its score is made of."),
         "touch?": .flag.note("With false, being recalled does not count as use."),
         "rerank?": .flag.note("Whether the reranker reads the best candidates. The node has a default."),
+        "snippet?": .flag.note("Each memory quotes the passage of its content that fits best."),
     ]
 
     private static let recalled = Shape.object([

@@ -25,8 +25,17 @@ enum NodeDescriptions {
 
     private static let vectors = Shape.object([
         "count": .count, "memories": .count, "unlinked": .count, "memory_bytes": .count, "refused": .count,
-        "last_refusal": .text.orNull,
+        "last_refusal": .text.orNull, "passages?": .count,
     ]).named("VectorStatus")
+
+    private static let model = Shape.object([
+        "current": .text.orNull, "next": .text.orNull, "answering": .text.orNull, "next_vectors": vectors.orNull,
+        "nodes": .list(["id": .count, "files": .texts, "loaded": .texts]), "warnings": .texts,
+    ]).named("ModelStatus")
+
+    private static let modelChange = Shape.object([
+        "model": .text, "state": .choice(["done", "under way"]), "warning": .text.orNull,
+    ]).named("ModelChange")
 
     private static let tls = Shape.object([
         "clients": .text, "nodes": .text, "problems": .texts, "plain_nodes": .list(.count),
@@ -53,7 +62,7 @@ enum NodeDescriptions {
         "last_index": .count, "digest": .text, "log_bytes": .count, "uptime_ms": .count,
         "peers": .list(ClusterDescriptions.member), "keys": KeyDescriptions.standing, "storage": storage.orNull,
         "vectors": vectors.orNull, "tls": tls.orNull, "elections": .list(election), "leader_state": leaderState.orNull,
-        "version?": .text,
+        "version?": .text, "model?": model,
         "clock": ["error_ms": .integer, "disputed": .flag, "agreed_seconds_ago": .count.orNull],
         "federation": Shape.object(["quorum_writes": .count, "peers": .list(peer)]).orNull,
     ]).named("NodeStatus")
@@ -87,6 +96,10 @@ enum NodeDescriptions {
         RouteDescription(
             "GET /cluster/v1/status", "getStatus", "Read this node's own account; needs no leader",
             answers: [200: status]),
+        RouteDescription(
+            "PUT /cluster/v1/model", "useModel", "Change the cluster's embedding model",
+            body: ["name": .text, "force?": .flag.note("Go on although members lack the model's files.")],
+            answers: [200: modelChange, 202: modelChange]),
         RouteDescription(
             "GET /cluster/v1/digests", "getDigests", "Read the digests by which replicas are compared",
             query: ["tables?": .flag], answers: [200: digests]),

@@ -34,7 +34,8 @@ extension Shape {
         "place_before?": .count, "time?": .number,
     ]).named("ScoreParts")
 
-    static let scoredMemory = memory.adding(["score": .number, "explain?": scoreParts]).named("ScoredMemory")
+    static let scoredMemory = memory.adding(["score": .number, "explain?": scoreParts, "snippet?": .text]).named(
+        "ScoredMemory")
 
     static let linkKey = object(["source_id": .text, "target_id": .text, "relation": .relation]).named("LinkKey")
     static let link = linkKey.adding(["created_at": .time, "attested?": .text, "signature?": .signature]).named("Link")

@@ -39,6 +39,7 @@ enum SearchRoutes {
         asked.budgetTokens = try query.unsigned("budget_tokens")
         asked.ranking = try query.text("ranking").map(ranking) ?? asked.ranking
         asked.tier = try query.tier("tier")
+        asked.wantsPassages = try query.bool("snippet") ?? false
         if try query.bool("subtree") == true { asked.reach = .subtree }
         return try await recall(
             asked, explains: query.bool("explain"), touches: query.bool("touch"), reranks: query.bool("rerank"), call)
@@ -60,6 +61,7 @@ enum SearchRoutes {
         asked.budgetTokens = try fields.optionalUnsigned("budget_tokens")
         asked.ranking = try fields.optionalText("ranking").map(ranking) ?? asked.ranking
         asked.tier = try fields.optionalTier("tier")
+        asked.wantsPassages = try fields.optionalBool("snippet") ?? false
         if try fields.optionalBool("subtree") == true { asked.reach = .subtree }
         return try await recall(
             asked, explains: fields.optionalBool("explain"), touches: fields.optionalBool("touch"),
@@ -87,7 +89,8 @@ enum SearchRoutes {
         let rows = ListMember.loaded(weightBytes: hits.reduce(0) { $0 + $1.memory.weightBytes }) { writer in
             for hit in hits {
                 writer.memory(
-                    hit.memory, score: hit.score, explain: explains == true ? found.value.explanation(of: hit) : nil)
+                    hit.memory, score: hit.score, explain: explains == true ? found.value.explanation(of: hit) : nil,
+                    snippet: asked.wantsPassages ? hit.snippet : nil)
             }
         }
         return try await call.answer(

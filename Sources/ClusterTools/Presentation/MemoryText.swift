@@ -32,7 +32,7 @@ public struct MemoryText: Sendable {
             facts += " conf=\(percent)%"
         }
         let score = Console.fixed(memory.score ?? 0, decimals: 2)
-        let content = memory.content.prefix(MemoryText.recallContentCharactersMax)
+        let content = memory.snippet ?? String(memory.content.prefix(MemoryText.recallContentCharactersMax))
         return "[\(tier)/\(color(MemoryText.shortID(memory.id), code: 2))] \(color(memory.title, code: 1)) "
             + "\(bar(memory.priority)) score=\(score) (\(facts))\n  \(content)"
     }

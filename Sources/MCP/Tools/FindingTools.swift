@@ -18,6 +18,7 @@ enum FindingTools {
             .texts("context_tokens", "Recent words of the conversation, to steer the meaning.").rare, .format,
             .flag("explain", "Answer in JSON with the parts of each score.").rare,
             .optionalFlag("rerank", "Whether a model reads the best hits: slower, more exact.").rare,
+            .flag("snippet", "Quote the best passage of each hit.").rare,
         ]
     ) { call in
         var query = try RecallQuery(
@@ -26,6 +27,7 @@ enum FindingTools {
             until: call.time("until", isEnd: true),
             asAgent: call.caller.asAgent, budgetTokens: call.unsigned("budget_tokens"))
         if call.featureTier == .keyword { query.ranking = .keyword }
+        query.wantsPassages = call.flag("snippet")
         let found = try await call.operations.recall(
             query, touches: true, recentContext: call.names("context_tokens")?.joined(separator: " "),
             reranks: call.arguments["rerank"]?.boolValue, call.claimant
@@ -36,6 +38,7 @@ enum FindingTools {
         let hits = found.hits.filter { hit in !standards.contains { $0.id == hit.memory.id } }
         let rows = hits.map {
             scored($0.memory, $0.score).adding("explain", call.flag("explain") ? found.explanation(of: $0) : nil)
+                .adding("snippet", call.flag("snippet") ? .string($0.snippet) : nil)
         }
         return ranked(rows, mode: found.mode, standards)
             .adding("reranked", call.flag("explain") ? found.readCount.map { .count($0) } : nil)

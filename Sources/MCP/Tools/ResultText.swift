@@ -24,7 +24,8 @@ enum TOONTable: String {
         if let standards = result["standards"]?.arrayValue ?? result["standard"].map({ [$0] }) {
             text += Self.table("standards", ["id", "title", "content"], standards)
         }
-        return text + Self.table("memories", columns, (result["memories"] ?? result["results"])?.arrayValue ?? [])
+        let rows = (result["memories"] ?? result["results"])?.arrayValue ?? []
+        return text + Self.table("memories", columns + (rows.first?["snippet"] == nil ? [] : ["snippet"]), rows)
     }
 
     private static func table(_ name: String, _ columns: [String], _ rows: [JSONValue]) -> String {

@@ -47,24 +47,13 @@ extension MemoryOperations {
         var query = asked
         query.limit = min(query.limit, Self.recallLimitMax)
         let reranker = try reranker(for: query, asked: reranks)
-        query.vector = query.ranking == .keyword ? nil : await embedding?.query(query.context)
-        if let question = query.vector, let text = recentContext?.nonBlank, let recent = await embedding?.query(text) {
-            query.vector = Self.blend(question, recent)
-        }
-        if query.vector == nil, query.ranking == .vector {
-            let reason = embedding == nil ? "no embedder is loaded" : "too many questions wait for the embedder"
-            throw OperationError(.noEmbedder("ranking=vector needs an embedder: \(reason)"))
-        }
         var wide = query
-        wide.isMultilingual = embedding?.model.tag.contains("multilingual") ?? false
         if let reranker {
             wide.limit = max(query.limit, reranker.options.candidatesMax + Self.spareCandidates)
-            (wide.budgetTokens, wide.wantsSequence) = (nil, true)
+            (wide.budgetTokens, wide.wantsSequence, wide.wantsPassages) = (nil, true, true)
         }
-        let found = try await queryByMeaning("recall", caller) { [wide] (reader, late, now) throws(StoreError) in
-            var query = wide
-            query.late = late
-            return try reader.recall(query, now: now.text)
+        let found = try await withModel { (embedding) throws(OperationError) in
+            try await candidates(wide, recentContext: recentContext, by: embedding, caller)
         }
         var answer = RecallAnswer(found.value)
         if let reranker { answer = try await rerank(found.value, for: query, by: reranker, caller) }
@@ -73,6 +62,27 @@ extension MemoryOperations {
         let used = answer.hits.map(\.memory).filter { !MessageRow.isInbox($0.namespace) || $0.namespace == inbox }
         if touches, !used.isEmpty { service.enqueueTouch(ids: used.map(\.id)) }
         return found.with(answer)
+    }
+
+    private func candidates(
+        _ asked: RecallQuery, recentContext: String?, by embedding: EmbeddingService?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<RecallResult> {
+        var query = asked
+        query.isMultilingual = embedding?.model.tag.contains("multilingual") ?? false
+        query.vector = query.ranking == .keyword ? nil : await embedding?.query(query.context)
+        if let question = query.vector, let text = recentContext?.nonBlank, let recent = await embedding?.query(text) {
+            query.vector = Self.blend(question, recent)
+        }
+        if query.vector == nil, query.ranking == .vector {
+            let reason = embedding == nil ? "no embedder is loaded" : "too many questions wait for the embedder"
+            throw OperationError(.noEmbedder("ranking=vector needs an embedder: \(reason)"))
+        }
+        return try await queryByMeaning("recall", by: embedding, caller) {
+            [query] (reader, late, now) throws(StoreError) in
+            var query = query
+            query.late = late
+            return try reader.recall(query, now: now.text)
+        }
     }
 
     /// Both have unit length and their shares differ, so the sum is never zero.
@@ -91,22 +101,31 @@ extension MemoryOperations {
         try check(Validation.title(title), of: "title")
         try check(Validation.content(content), of: "content")
         try check(namespace.flatMap(Validation.namespace), of: "namespace")
+        let text = EmbeddedText.of(title: title, content: content)
+        let found = try await withModel { (embedding) throws(OperationError) in
+            try await nearest(to: text, in: namespace, by: embedding, caller)
+        }
+        let threshold = max(threshold ?? Self.duplicateThresholdDefault, Self.duplicateThresholdMin)
+        var best = found.value.found
+        // The stored vector may come from other kernels, whose vector of the same text differs in the third digit.
+        if best?.memory.title == title, best?.memory.content == content { best?.cosine = 1 }
+        return found.with(DuplicateCheck(nearest: best, threshold: Float(threshold)))
+    }
+
+    private func nearest(
+        to text: String, in namespace: String?, by embedding: EmbeddingService?, _ caller: Caller
+    ) async throws(OperationError) -> Stamped<NearestResult> {
         guard let embedding else {
             throw OperationError(.noEmbedder("memory_check_duplicate needs an embedder, and none is loaded"))
         }
-        let text = EmbeddedText.of(title: title, content: content)
         guard let vector = await embedding.query(text, isQuestion: false) else {
             throw OperationError(
                 .noEmbedder("memory_check_duplicate: embedder failed to encode input: too much is waiting for it"))
         }
-        let found = try await queryByMeaning("check_duplicate", caller) { (reader, late, now) throws(StoreError) in
+        return try await queryByMeaning("check_duplicate", by: embedding, caller) {
+            (reader, late, now) throws(StoreError) in
             try reader.nearest(vector, late: late, namespace: namespace, now: now.text)
         }
-        let threshold = max(threshold ?? Self.duplicateThresholdDefault, Self.duplicateThresholdMin)
-        var nearest = found.value.found
-        // The stored vector may come from other kernels, whose vector of the same text differs in the third digit.
-        if nearest?.memory.title == title, nearest?.memory.content == content { nearest?.cosine = 1 }
-        return found.with(DuplicateCheck(nearest: nearest, threshold: Float(threshold)))
     }
 
     public func stats(_ caller: Caller) async throws(OperationError) -> Stamped<StoreStats> {

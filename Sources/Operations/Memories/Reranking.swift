@@ -1,6 +1,7 @@
 /// The second step of a recall: the reranker reads the best candidates, and what it makes of each is added to its score.
 ///
 /// It sees only what the store has already found visible to the caller. docs/ranking.md gives the formula.
+import Embedding
 
 /// What a recall answers.
 public struct RecallAnswer: Sendable {
@@ -100,7 +101,8 @@ extension MemoryOperations {
         if asked == true, query.ranking == .compat { throw .invalid("rerank does not go with ranking=compat") }
         guard let reranking, query.limit > 0 else { return nil }
         let isUsual = reranking.options.isDefault && query.ranking == .default && Self.mayBeEnglish(query.context)
-        return asked ?? isUsual ? reranking : nil
+        let isMultilingual = vectorModel.flatMap { KnownModel.tagged($0.tag) }?.isMultilingual == true
+        return asked ?? (isUsual && !(isMultilingual && reranking.options.yieldsToMultilingual)) ? reranking : nil
     }
 
     /// The reranker knows English only, and makes noise of other scripts.
@@ -118,7 +120,10 @@ extension MemoryOperations {
         let promise = zip(hits, byNamed).map { $0.parts.sum + ($1 ? RecallAnswer.speakerShare : 0) }
         let best = hits.indices.sorted { (promise[$0], $1) > (promise[$1], $0) }
             .prefix(reranker.options.candidatesMax)
-        let texts = best.map { EmbeddedText.of(title: hits[$0].memory.title, content: hits[$0].memory.content) }
+        let texts = best.map { hits[$0] }.map { hit in
+            hit.passage.map { Passages.titled($0, title: hit.memory.title) }
+                ?? EmbeddedText.of(title: hit.memory.title, content: hit.memory.content)
+        }
         // Half of the time that the caller has left is kept for the answer.
         let budget = Duration.milliseconds(caller.milliseconds(atMost: 2 * reranker.options.budgetMilliseconds)) / 2
         let logits = texts.isEmpty ? [] : await reranker.logits(of: texts, for: query.context, within: budget)

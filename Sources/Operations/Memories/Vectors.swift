@@ -14,9 +14,25 @@ extension MemoryOperations {
     /// While others write without end, each time of asking may want some more.
     private static let lateRoundsMax = 4
 
+    /// Runs `body` with the model that answers. If the cluster has switched meanwhile, that model's vectors may have
+    /// been on their way out, so it runs once more with the new one.
+    func withModel<Answer>(
+        _ body: (EmbeddingService?) async throws(OperationError) -> Answer
+    ) async throws(OperationError) -> Answer {
+        let first = embedding
+        do {
+            let answer = try await body(first)
+            if embedding === first { return answer }
+        } catch {
+            guard case .noEmbedder = error.reason, embedding !== first else { throw error }
+        }
+        return try await body(embedding)
+    }
+
     /// Asks by meaning, and again with the vectors that the store lacks.
+    /// - Parameter embedding: has made the vector of the question.
     func queryByMeaning<Answer: AnswerByMeaning>(
-        _ name: String, _ caller: Caller,
+        _ name: String, by embedding: EmbeddingService?, _ caller: Caller,
         _ body: @escaping @Sendable (StoreReader, LateVectors, Moment) throws(StoreError) -> Answer
     ) async throws(OperationError) -> Stamped<Answer> {
         let (stamp, now) = (try await barrier(caller.consistency, caller), now())
@@ -26,7 +42,7 @@ extension MemoryOperations {
         var late = LateVectors()
         guard let embedding else { return try await ask(late) }
         let deadline = ContinuousClock.now + Self.lateLimit
-        late.areFinal = false
+        (late.model, late.areFinal) = (embedding.model.tag, false)
         for _ in 0..<Self.lateRoundsMax {
             let answer = try await ask(late)
             let wanted = answer.value.wantedTexts

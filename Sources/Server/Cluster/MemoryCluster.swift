@@ -104,6 +104,10 @@ final class MemoryCluster: MemoryService {
 
     func featureLevel() -> UInt16 { store.featureLevel() }
 
+    private func vectorReport(of model: String?) -> VectorReport? {
+        store.hasVectors(of: model) ? store.vectorReport(of: model) : nil
+    }
+
     func keyRing() -> KeyRing { store.keyRing() }
     func recentDigests() -> [RecentDigests.Entry] { store.recentDigests() }
 
@@ -320,7 +324,9 @@ final class MemoryCluster: MemoryService {
         status.storage = await facts.storage.report(node.gauges)
         status.transport = await facts.certificates.report(facts.transport)
         status.leaders = facts.leaders.report(leaderID: status.leaderID, digests: store.recentDigests())
-        if store.keepsVectors { status.vectors = store.vectorReport() }
+        status.models = store.modelStanding()
+        status.vectors = vectorReport(of: status.models.current)
+        status.nextVectors = status.models.next.flatMap(vectorReport(of:))
         status.clock = NodeStatus.Clock(
             errorMilliseconds: facts.clock.errorNanoseconds / 1_000_000,
             agreedSecondsAgo: facts.clock.agreementAgeNanoseconds.map { $0 / 1_000_000_000 },
@@ -333,7 +339,7 @@ final class MemoryCluster: MemoryService {
         let tls = await facts.certificates.metricsText(facts.transport)
         return ClusterMetrics.text(
             core: node.status, applied: store.applied(), gauges: node.gauges.current,
-            vectors: store.keepsVectors ? store.vectorReport() : nil, nodeID: facts.nodeID)
+            vectors: vectorReport(of: store.modelStanding().current), nodeID: facts.nodeID)
             + ClusterMetrics.text(storage, problems: node.gauges.problems.current, nodeID: facts.nodeID)
             + NodeOutput.metricsText(nodeID: facts.nodeID) + tls
             + HealthMetrics.text(await status(), featureLevel: featureLevel(), logSyncs: facts.logSyncs.current)

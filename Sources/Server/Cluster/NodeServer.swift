@@ -22,19 +22,26 @@ public final class NodeServer: Sendable {
     private let configuration: ServeConfiguration
     private let logger: Logger
     private let openEmbedder: @Sendable (Logger) throws -> (any TextEmbedding)?
+    private let modelFiles: @Sendable (Logger) -> ModelFiles
 
     public convenience init(configuration: ServeConfiguration, logger: Logger) {
-        self.init(configuration: configuration, logger: logger) { try configuration.model.open(logger: $0) }
+        self.init(
+            configuration: configuration, logger: logger, modelFiles: { configuration.model.files(logger: $0) },
+            openEmbedder: { try configuration.model.open(logger: $0) })
     }
 
     /// With another embedder than the configuration names, for tests.
-    /// - Parameter openEmbedder: called when the node starts; nil: words alone.
+    /// - Parameters:
+    ///   - modelFiles: what the node can load when its cluster chooses a model.
+    ///   - openEmbedder: called when the node starts; nil: words alone.
     init(
         configuration: ServeConfiguration, logger: Logger,
+        modelFiles: @escaping @Sendable (Logger) -> ModelFiles = { _ in ModelFiles() },
         openEmbedder: @escaping @Sendable (Logger) throws -> (any TextEmbedding)?
     ) {
         self.configuration = configuration
         self.openEmbedder = openEmbedder
+        self.modelFiles = modelFiles
         var logger = logger
         logger[metadataKey: "node"] = "\(configuration.nodeID)"
         self.logger = logger
@@ -50,13 +57,12 @@ public final class NodeServer: Sendable {
         let tls = try CertificateKeeper(configuration, logger: logger)
         httpOptions.allowsPlain = tls.allowsPlainClients
         var directory = try DataDirectory.open(configuration)
-        let embedder = try openEmbedder(logger)
-        let reranking = try configuration.reranker.open(beside: embedder, logger: logger)
-        let embedding = embedder.map { EmbeddingService($0) }
+        let (models, reranking) = try openModels()
         var storeOptions = directory.storage.budget.fit(StoreOptions())
         storeOptions.pinnedReadsMax = DescriptorLimit.pinnedReadsMax(connections: httpOptions.connectionsMax)
-        storeOptions.vectorModel = embedding?.model
-        let store = try MemoryStore.open(directory: directory.storePath, options: storeOptions)
+        let store = try MemoryStore.open(
+            directory: directory.storePath, options: storeOptions,
+            chooseModels: models.isOff ? nil : { models.begin($0, stored: $1) })
         let machine = MemoryMachine(store: store)
         let replicated = try NodeRecovery.configuration(of: machine.appliedPosition())?.configuration
         if let replicated, replicated.wasRemoved(NodeID(configuration.nodeID)) {
@@ -73,8 +79,7 @@ public final class NodeServer: Sendable {
 
         let ending = EndSignal(logger: logger)
         let parts = try RunningParts(
-            configuration: configuration, directory: directory, store: store, embedding: embedding,
-            reranking: reranking,
+            configuration: configuration, directory: directory, store: store, models: models, reranking: reranking,
             replicated: replicated, certificates: tls, logger: logger)
         let node = try parts.makeNode(started, machine: machine, ending: ending, logger: logger)
         node.start()
@@ -86,7 +91,7 @@ public final class NodeServer: Sendable {
             loops: parts.clientLoops, raftAddress: raftAddress, ready: ready)
         var background = parts.startBackground(service, node, federation, logger: logger)
         if let personal = configuration.personal {
-            let vectorCount: @Sendable () -> Int = { store.vectorReport().vectors }
+            let vectorCount: @Sendable () -> Int = { store.vectorCount() }
             background.append(Task { await personal.watch(listeners[0], ending, vectorCount: vectorCount) })
         }
         defer { for task in background { task.cancel() } }
@@ -101,6 +106,12 @@ public final class NodeServer: Sendable {
         try await parts.stop()
         logger.info("stopped")
         return end
+    }
+
+    private func openModels() throws -> (NodeModels, RerankingService?) {
+        let own = try openEmbedder(logger)
+        let reranking = try configuration.reranker.open(beside: own, logger: logger)
+        return (NodeModels(own: own, files: modelFiles(logger), logger: logger), reranking)
     }
 
     /// - Returns: where this node listens for the others; nil for a cluster of one that nobody can join.

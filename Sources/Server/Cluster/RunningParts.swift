@@ -19,7 +19,7 @@ struct RunningParts {
     let configuration: ServeConfiguration
     let directory: DataDirectory
     let store: MemoryStore
-    let embedding: EmbeddingService?
+    let models: NodeModels
     let reranking: RerankingService?
     let raftLoops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     let clientLoops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
@@ -36,13 +36,13 @@ struct RunningParts {
     /// - Parameter replicated: the configuration the state machine holds; nil while none was applied.
     init(
         configuration: ServeConfiguration, directory: DataDirectory, store: MemoryStore,
-        embedding: EmbeddingService?, reranking: RerankingService? = nil, replicated: Configuration?,
+        models: NodeModels, reranking: RerankingService? = nil, replicated: Configuration?,
         certificates: CertificateKeeper, logger: Logger
     ) throws {
         self.configuration = configuration
         self.directory = directory
         self.store = store
-        self.embedding = embedding
+        self.models = models
         self.reranking = reranking
         self.certificates = certificates
         let loop = raftLoops.next()
@@ -156,6 +156,10 @@ struct RunningParts {
         tasks.append(Task { [certificates] in await certificates.run() })
         tasks.append(Task { [leaders, clusterClock] in await leaders.run(node, clock: clusterClock) })
         if let federation { tasks.append(Task { await federation.run() }) }
+        let modelKeeper = ModelKeeper(
+            nodeID: configuration.nodeID, service: service, store: store, models: models, clock: clusterClock,
+            logger: logger)
+        tasks.append(Task { await modelKeeper.run() })
         if let backlog = makeBacklog(service, node, logger: logger) { tasks.append(Task { await backlog.run() }) }
         return tasks
     }
@@ -185,11 +189,10 @@ struct RunningParts {
 
     /// nil: this node computes no vectors.
     func makeBacklog(_ service: MemoryCluster, _ node: RaftNode, logger: Logger) -> EmbeddingBacklog? {
-        embedding.map { embedding in
-            EmbeddingBacklog(
-                service: service, store: store, embedding: embedding, isLeader: { node.status.role == .leader },
-                clock: clusterClock, logger: logger)
-        }
+        guard !models.isOff else { return nil }
+        return EmbeddingBacklog(
+            service: service, store: store, models: models, isLeader: { node.status.role == .leader },
+            members: { node.status.configuration.members.map(\.id.rawValue) }, clock: clusterClock, logger: logger)
     }
 
     func makeWebhooks(_ service: MemoryCluster, _ node: RaftNode, logger: Logger) -> WebhookDispatcher {
@@ -218,7 +221,8 @@ struct RunningParts {
         let answering: any MemoryService =
             if let federation { federation.waitingForPeers(service) } else { service }
         let operations = MemoryOperations(
-            service: answering, cluster: membership, embedding: embedding, reranking: reranking,
+            service: answering, cluster: membership,
+            answeringModel: { [models, store] in models.answering(in: store) }, reranking: reranking,
             options: OperationOptions(
                 clockNanoseconds: { [clusterClock] in clusterClock.wallNanoseconds() },
                 timeToLive: configuration.timeToLive, archivesOnCollect: configuration.archivesOnCollect,
@@ -240,7 +244,7 @@ struct RunningParts {
         threads.stop()
         await readers.stop()
         store.close()
-        try await embedding?.stop()
+        try await models.release(allBut: [])
         try await reranking?.stop()
         try await clientLoops.shutdownGracefully()
         try await raftLoops.shutdownGracefully()

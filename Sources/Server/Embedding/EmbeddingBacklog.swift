@@ -1,5 +1,5 @@
-/// Gives rows their vectors after their writes were answered. The leader computes and proposes, on cores that nothing
-/// else wants; every replica stores what it proposed.
+/// Gives rows their vectors after their writes were answered, and carries a change of the model to its end. The leader
+/// computes and proposes, on cores that nothing else wants; every replica stores what it proposed.
 ///
 /// A memory's text may change while its vector is computed. The command therefore names the text that the vector was
 /// made from, and apply ignores the vector if the row holds another.
@@ -12,17 +12,36 @@ import Raft
 import StateMachine
 
 struct EmbeddingBacklog: Sendable {
+    private typealias Texts = (id: String, texts: [String])
+
     /// Texts that one thread takes for one command: a fraction of a second's work.
     private static let portion = 16
     private static let threadCount = min(4, System.coreCount)
     private static let pause = Duration.milliseconds(100)
     /// This pause is longer because a full disk or a lost majority lasts a while, and scanning all rows is costly.
     private static let pauseAfterFailure = Duration.seconds(5)
+    /// Writes go on, so a model is complete when no more rows lack its vector than a question embeds by itself.
+    private static let lackingMax = 32
+    /// Row numbers that one look for long memories covers.
+    private static let lookRows: Int64 = 2_048
+    /// A switch waits so long for members that have the model's files to load it. They may be down.
+    private static let loadPatience = Duration.seconds(15)
+
+    /// What this leader has done. Whoever leads next begins anew.
+    private struct Progress {
+        /// The models for which all rows were looked at, and where the look for long ones goes on; nil at its end.
+        var longRows: [String: Int64?] = [:]
+        /// The next model, and since when its vectors are complete.
+        var complete: (tag: String, since: ContinuousClock.Instant)?
+        /// No vectors are stored but those of these models.
+        var keptTags: Set<String>?
+    }
 
     let service: MemoryCluster
     let store: MemoryStore
-    let embedding: EmbeddingService
+    let models: NodeModels
     let isLeader: @Sendable () -> Bool
+    let members: @Sendable () -> [UInt64]
     let clock: any Clock
     let logger: Logger
 
@@ -31,24 +50,19 @@ struct EmbeddingBacklog: Sendable {
         let threads = NIOThreadPool(numberOfThreads: Self.threadCount)
         threads.start()
         let pace = BacklogPace(appliedIndex: { [store] in store.applied().index })
-        var hasLooked = false
+        var progress = Progress()
         var pause = Self.pause
         while !Task.isCancelled {
             do { try await Task.sleep(for: pause) } catch { break }
             pause = Self.pause
             if let note = store.takeVectorNote() { logger.warning("vectors: \(note)") }
-            guard isLeader(), service.hasBaseline() else {
-                hasLooked = false
-                continue
-            }
             do {
-                if !hasLooked { try await lookAtAll() }
-                hasLooked = true
-                while try await pace.paced({ try await next(threads) }), !Task.isCancelled, isLeader() {}
-                if store.takeRowsWithoutVectorOverflow() { hasLooked = false }
+                while isLeader(), service.hasBaseline(), !Task.isCancelled,
+                    try await pace.paced({ try await round(&progress, threads) })
+                {}
+                if !isLeader() { progress = Progress() }
             } catch {
-                // Whoever leads next looks at everything.
-                hasLooked = false
+                progress = Progress()
                 pause = Self.pauseAfterFailure
                 logger.debug("vectors were put off: \(error)")
             }
@@ -58,40 +72,147 @@ struct EmbeddingBacklog: Sendable {
         }
     }
 
-    /// No read runs on the threads that compute: it may have to commit for the apply lane, which would wait for them.
-    private func lookAtAll() async throws {
-        store.noticeWithoutVector(try await service.read { (reader) throws(StoreError) in try reader.allRows() })
+    /// Each model has its turn in every round, so that new memories do not wait for the end of a change.
+    /// - Returns: whether there may be more to do.
+    private func round(_ progress: inout Progress, _ threads: NIOThreadPool) async throws -> Bool {
+        let (standing, hasPassages) = (store.modelStanding(), service.featureLevel() >= FeatureLevel.models)
+        var (isBusy, completeTags) = (false, [String]())
+        for embedding in models.wantedTags(standing).compactMap({ models.ready($0, in: store) }) {
+            let tag = embedding.model.tag
+            if progress.longRows[tag] == nil { try await lookAtAll(tag, &progress) }
+            // The newest rows get a share, so that what is stored during an import does not wait for the end of it.
+            let limit = Self.portion * Self.threadCount
+            let rows = store.takeRowsWithoutVector(of: tag, limit: limit, newest: limit / 4)
+            try await embed(rows, by: embedding, threads)
+            if !rows.isEmpty { isBusy = true }
+            guard rows.count < limit else { continue }
+            let report = store.vectorReport(of: tag)
+            if store.takeRowsWithoutVectorOverflow(of: tag) {
+                progress.longRows.removeValue(forKey: tag)
+            } else if report.rows - report.vectors - report.refused <= Self.lackingMax {
+                completeTags.append(tag)
+            }
+            if hasPassages, try await lookForLong(tag, &progress) { isBusy = true }
+        }
+        if let next = standing.next, completeTags.contains(next) { try await finish(next, standing, &progress) }
+        // Without the cluster's choice, other vectors go only once the leader's own can take their place.
+        guard hasPassages, standing.current != nil || !completeTags.isEmpty else { return isBusy }
+        return try await dropUnused(&progress) || isBusy
     }
 
-    /// - Returns: whether there may be more to do.
-    private func next(_ threads: NIOThreadPool) async throws -> Bool {
-        // The newest rows get a share, so that what is stored during an import does not wait for the end of it.
-        let limit = Self.portion * Self.threadCount
-        let rows = store.takeRowsWithoutVector(limit: limit, newest: limit / 4)
-        guard !rows.isEmpty else { return false }
-        let texts = try await service.read { (reader) throws(StoreError) in try reader.embeddedTexts(rows: rows) }
-        guard !texts.isEmpty else { return true }
-        let portions = stride(from: 0, to: texts.count, by: Self.portion).map { start in
-            Array(texts[start...].prefix(Self.portion))
-        }
-        let items = try await withThrowingTaskGroup(of: [SetVectorsCommand.Item].self) { group in
-            for portion in portions { group.addTask { try await threads.runIfActive { compute(portion) } } }
-            return try await group.reduce(into: [], +=)
-        }
-        let command = SetVectorsCommand(model: embedding.model.tag, items: items)
-        _ = try await service.submit(
-            CommandEnvelope(timeNanoseconds: clock.wallNanoseconds(), command: .setVectors(command)),
-            timeoutMilliseconds: 10_000)
+    /// No read runs on the threads that compute: it may have to commit for the apply lane, which would wait for them.
+    private func lookAtAll(_ tag: String, _ progress: inout Progress) async throws {
+        _ = store.takeRowsWithoutVectorOverflow(of: tag)
+        let rows = try await service.read { (reader) throws(StoreError) in try reader.allRows() }
+        store.noticeWithoutVector(rows, of: tag)
+        progress.longRows[tag] = 0
+    }
+
+    /// Long memories that were embedded below feature level 6 have one vector only.
+    /// - Returns: whether there was something to look at.
+    private func lookForLong(_ tag: String, _ progress: inout Progress) async throws -> Bool {
+        guard let first = progress.longRows[tag] ?? nil else { return false }
+        let range = first..<first + Self.lookRows
+        let rows = try await service.read { (reader) throws(StoreError) in try reader.longRows(in: range) }
+        store.noticeWithoutPassages(rows ?? [], of: tag)
+        progress.longRows.updateValue(rows == nil ? nil : range.upperBound, forKey: tag)
         return true
     }
 
-    private func compute(_ texts: [(id: String, text: String)]) -> [SetVectorsCommand.Item] {
+    // MARK: Vectors
+
+    private func embed(_ rows: [Int64], by embedding: EmbeddingService, _ threads: NIOThreadPool) async throws {
+        guard !rows.isEmpty else { return }
+        var found = try await service.read { (reader) throws(StoreError) in try reader.embeddedTexts(rows: rows) }
+        let hasPassages = service.featureLevel() >= FeatureLevel.models
+        if !hasPassages { found = found.map { ($0.id, Array($0.texts.prefix(1))) } }
+        let (tag, portions) = (embedding.model.tag, Self.portions(of: found))
+        for start in stride(from: 0, to: portions.count, by: Self.threadCount) {
+            try Task.checkCancellation()
+            let computed = try await withThrowingTaskGroup(of: [Computed].self) { group in
+                for portion in portions[start...].prefix(Self.threadCount) {
+                    group.addTask { try await threads.runIfActive { Self.compute(portion, by: embedding) } }
+                }
+                return try await group.reduce(into: [], +=)
+            }
+            if hasPassages {
+                let items = computed.map {
+                    SetPassagesCommand.Item(id: $0.id, text: TextDigest($0.text), vectors: $0.vectors)
+                }
+                try await submit(.setPassages(SetPassagesCommand(model: tag, items: items)))
+            } else {
+                let items = computed.map {
+                    SetVectorsCommand.Item(id: $0.id, entry: EmbeddingService.entry($0.text, $0.vectors[0]))
+                }
+                try await submit(.setVectors(SetVectorsCommand(model: tag, items: items)))
+            }
+        }
+    }
+
+    /// The passages of one memory stay together.
+    private static func portions(of memories: [Texts]) -> [[Texts]] {
+        var (portions, count) = ([[Texts]](), portion)
+        for memory in memories {
+            if count + memory.texts.count > portion {
+                portions.append([])
+                count = 0
+            }
+            portions[portions.count - 1].append(memory)
+            count += memory.texts.count
+        }
+        return portions
+    }
+
+    private struct Computed {
+        var id: String
+        /// The memory's whole text.
+        var text: String
+        var vectors: [[Float]]
+    }
+
+    private static func compute(_ memories: [Texts], by embedding: EmbeddingService) -> [Computed] {
         #if canImport(Glibc)
         // On Linux this lowers the priority of this thread alone. Where it is refused, writes only get less of the cores.
         _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10)
         #endif
-        return zip(texts, embedding.compute(texts.map(\.text))).map {
-            .init(id: $0.id, entry: EmbeddingService.entry($0.text, $1))
+        var rest = embedding.compute(memories.flatMap(\.texts))[...]
+        return memories.map { memory in
+            defer { rest = rest.dropFirst(memory.texts.count) }
+            return Computed(id: memory.id, text: memory.texts[0], vectors: Array(rest.prefix(memory.texts.count)))
         }
+    }
+
+    // MARK: A change of the model
+
+    private func finish(_ tag: String, _ standing: ModelStanding, _ progress: inout Progress) async throws {
+        let since = progress.complete.flatMap { $0.tag == tag ? $0.since : nil } ?? .now
+        progress.complete = (tag, since)
+        let isLoading = members().compactMap { standing.nodes[$0] }.contains {
+            $0.files.contains(tag) && !$0.loaded.contains(tag)
+        }
+        guard !isLoading || ContinuousClock.now >= since + Self.loadPatience else { return }
+        try await submit(.modelStep(.finish(model: tag)))
+        progress.complete = nil
+    }
+
+    /// Takes one step, and then leaves as much time to everybody else.
+    /// - Returns: whether there was something to drop.
+    private func dropUnused(_ progress: inout Progress) async throws -> Bool {
+        let standing = store.modelStanding()
+        let ofMembers = standing.current == nil ? members().flatMap { standing.nodes[$0]?.loaded ?? [] } : []
+        let kept = Set(models.wantedTags(standing) + ofMembers)
+        guard kept != progress.keptTags else { return false }
+        let begin = ContinuousClock.now
+        let step = try await service.read { (reader) throws(StoreError) in try reader.dropStep(keeping: kept) }
+        progress.keptTags = step == nil ? kept : nil
+        guard let step else { return false }
+        try await submit(.modelStep(step))
+        try await Task.sleep(for: ContinuousClock.now - begin)
+        return true
+    }
+
+    private func submit(_ command: Command) async throws {
+        _ = try await service.submit(
+            CommandEnvelope(timeNanoseconds: clock.wallNanoseconds(), command: command), timeoutMilliseconds: 10_000)
     }
 }

@@ -11,7 +11,7 @@ extension TextEmbedder: TextEmbedding {
     public var model: VectorModel { VectorModel(tag: modelTag, dimension: TextEmbedder.dimension) }
 }
 
-/// Which model a node is to use.
+/// Which model a node is to use, until its cluster chooses one.
 public enum ModelChoice: Hashable, Sendable {
     /// The one that the environment names, else the default one if it is there; none if `$MNEME_EMBEDDINGS` is `off`.
     case usual
@@ -33,32 +33,54 @@ public enum ModelChoice: Hashable, Sendable {
     func open(
         logger: Logger, environment: [String: String] = ProcessInfo.processInfo.environment
     ) throws -> TextEmbedder? {
-        let path: String
-        var wanted: KnownModel?
+        let folders = ModelFolders(environment: environment)
         switch resolved(in: environment) {
         case .none:
             logger.notice("embeddings are off: recall is by words alone (tier keyword)")
             return nil
-        case .directory(let named):
-            path = named
+        case .directory(let path): return try Self.open(path, logger)
         case .named(let name):
             guard let model = KnownModel.named(name), model.role == .embedder else {
-                let names = KnownModel.all.filter { $0.role == .embedder }.map(\.name).joined(separator: ", ")
+                let names = KnownModel.embedders.map(\.name).joined(separator: ", ")
                 throw ModelProblem("no embedding model is called '\(name)'; there are \(names)")
             }
-            guard let folder = ModelFolders(environment: environment).installed(model) else {
-                throw ModelProblem("the model \(model.name) is not here; run `mneme model fetch \(model.name)`")
-            }
-            (path, wanted) = (folder, model)
+            return try Self.open(model, in: folders, logger)
         case .usual:
-            guard let usual = ModelFolders(environment: environment).installed(.defaultEmbedder) else {
+            guard let usual = folders.installed(.defaultEmbedder) else {
                 logger.notice(
                     "there is no embedding model: recall is by words alone (tier keyword); `mneme model fetch` fetches one"
                 )
                 return nil
             }
-            path = usual
+            return try Self.open(usual, logger)
         }
+    }
+
+    /// What a node with this choice loads when the cluster asks for it.
+    func files(logger: Logger, environment: [String: String] = ProcessInfo.processInfo.environment) -> ModelFiles {
+        let (choice, folders) = (resolved(in: environment), ModelFolders(environment: environment))
+        guard choice != .none else { return ModelFiles(isOff: true) }
+        return ModelFiles(
+            tags: { KnownModel.embedders.filter { folders.installed($0) != nil }.map(\.tag) },
+            open: { tag in
+                guard let model = KnownModel.tagged(tag) else {
+                    throw ModelProblem("this build does not know it; start the node with --model and its folder")
+                }
+                return try Self.open(model, in: folders, logger)
+            },
+            formerDefaultTags: choice == .usual ? KnownModel.releasedDefaultTags : [])
+    }
+
+    private static func open(_ model: KnownModel, in folders: ModelFolders, _ logger: Logger) throws -> TextEmbedder {
+        guard let folder = folders.installed(model) else {
+            throw ModelProblem("the model \(model.name) is not here; run `mneme model fetch \(model.name)`")
+        }
+        return try open(folder, expecting: model, logger)
+    }
+
+    private static func open(
+        _ path: String, expecting wanted: KnownModel? = nil, _ logger: Logger
+    ) throws -> TextEmbedder {
         let embedder = try TextEmbedder(directory: path)
         if let wanted, embedder.known != wanted { throw ModelProblem(otherWeightsThan: wanted, in: path) }
         logger.info("embedding model \(embedder.modelTag) from \(path)")

@@ -28,8 +28,7 @@ public struct RerankerChoice: Hashable, Sendable {
         options.threads = min(4, max(1, ProcessInfo.processInfo.activeProcessorCount / 2))
     }
 
-    /// - Parameter embedder: the node's own. Without one it reranks only when told to; with a multilingual one only on
-    ///   request, because an English reranker would undo what that finds in other languages.
+    /// - Parameter embedder: the node's own. Without one it reranks only when told to.
     /// - Throws: when a reranker that was asked for, or found in the usual place, cannot be used.
     func open(
         beside embedder: (any TextEmbedding)?, logger: Logger,
@@ -50,9 +49,11 @@ public struct RerankerChoice: Hashable, Sendable {
         let reranker = try TextReranker(directory: path)
         if directory == nil, reranker.name != usual.repository { throw ModelProblem(otherWeightsThan: usual, in: path) }
         var options = options
-        options.isDefault = said.map { $0 == .on } ?? (model?.known?.isMultilingual != true)
+        options.isDefault = said != .request
+        options.yieldsToMultilingual = said == nil
+        let isOn = said.map { $0 == .on } ?? (model?.known?.isMultilingual != true)
         logger.info(
-            "reranker \(reranker.name) from \(path), \(reranker.kernelName), \(options.isDefault ? "on" : "on request")"
+            "reranker \(reranker.name) from \(path), \(reranker.kernelName), \(isOn ? "on" : "on request")"
         )
         return RerankingService(reranker, options: options)
     }

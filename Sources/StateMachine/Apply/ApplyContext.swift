@@ -19,6 +19,7 @@ final class ApplyContext {
     var changeCounters: ChangeCounters?
     var peerStanding = PeerStanding()
     var agreedTime = AgreedTime()
+    var models = ModelStanding()
     var keys = KeyRing()
     var publishedKeys: PublishedKeys?
     /// No key with a subscription ends before this time.
@@ -72,6 +73,7 @@ final class ApplyContext {
         deliveriesCount = try database.integer("SELECT count(*) FROM deliveries")
         vectorsCount = try database.integer("SELECT count(*) FROM vectors")
         if meta.hasKeys { keys = try KeyRing(database, index: index) }
+        models = try ModelStanding(database)
         try countChanges()
     }
 
@@ -123,6 +125,7 @@ final class ApplyContext {
             try migrate(toLevel: level)
             if level >= FeatureLevel.rules, !meta.hasRules { try addRuleTables() }
             if level >= FeatureLevel.keys, !meta.hasKeys { try addKeyTables() }
+            if level >= FeatureLevel.models, !meta.hasModels { try addModelTables() }
             outcome = OutcomeCodec.encode(.none)
         } else if entry.command.isEmpty {
             try digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)

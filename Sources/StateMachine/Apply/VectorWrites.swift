@@ -1,8 +1,8 @@
 /// The vectors of rows, and what the in-memory indexes are told of a transaction.
 ///
-/// A row has at most one vector in the table `vectors`, and that is of the text it holds. So a write that changes the
-/// text and brings no vector takes the old one away. Apply never computes a vector, or refuses a command for want of
-/// one.
+/// A row's vectors are always of the text it holds, so a write that changes the text takes them away. Those of one model
+/// are in one place: in `passages`, or in the table `vectors` of the levels below 6, which has one vector for each row.
+/// Apply never computes a vector, or refuses a command for want of one.
 
 /// What changed of a row, for the indexes in memory; told after COMMIT, in order.
 enum RowChange {
@@ -11,8 +11,9 @@ enum RowChange {
     /// By the bookkeeping of recall.
     case touched(row: Int64, tier: Tier, expiresAt: String?, version: UInt64)
     case removed(row: Int64)
-    /// The vector it has from now on; nil: none.
-    case vector(row: Int64, StoredVector?)
+    /// What it has of one model from now on.
+    case vectors(row: Int64, StoredVectors)
+    case vectorsRemoved(row: Int64, model: String)
 }
 
 /// What recall filters by before it reads a row.
@@ -26,10 +27,17 @@ struct RowFacts: Hashable {
     var version: UInt64
 }
 
-struct StoredVector: Hashable {
+struct StoredVectors: Hashable {
     var model: String
-    /// Little-endian 32-bit floats.
     var bytes: [UInt8]
+    /// So many vectors of 16-bit floats; nil for one of 32-bit floats.
+    var passageCount: Int?
+
+    var floats: [[Float]] {
+        bytes.withUnsafeBytes { bytes in
+            passageCount.map { VectorBytes.vectors(ofHalves: bytes, count: $0) } ?? [VectorBytes.floats(bytes)]
+        }
+    }
 }
 
 extension ApplyContext {
@@ -46,6 +54,7 @@ extension ApplyContext {
         guard !memory.title.hasSameBytes(as: old.title) || !memory.content.hasSameBytes(as: old.content) else {
             return
         }
+        try removePassages(row)
         if let vector = attachedVector(memory) {
             try setVector(row, vector)
         } else {
@@ -56,38 +65,81 @@ extension ApplyContext {
     /// After a row was removed.
     func forgetVector(row: Int64) throws(StoreError) {
         changes.append(.removed(row: row))
+        try removePassages(row)
         try removeVector(row)
     }
 
-    private func attachedVector(_ memory: Memory) -> StoredVector? {
-        guard let vectors else { return nil }
-        let digest = TextDigest(title: memory.title, content: memory.content)
-        return vectors.entries.first { $0.text == digest }.map { StoredVector(model: vectors.model, bytes: $0.vector) }
+    /// The row of a memory, unless it was deleted or holds another text by now. Somebody will have seen that too.
+    func row(id: String, holding text: TextDigest) throws(StoreError) -> Int64? {
+        guard let found = try memory(id: id) else { return nil }
+        return TextDigest(title: found.memory.title, content: found.memory.content) == text ? found.row : nil
     }
 
-    func setVector(_ row: Int64, _ vector: StoredVector) throws(StoreError) {
+    private func attachedVector(_ memory: Memory) -> StoredVectors? {
+        guard let vectors, models.takesVectors(of: vectors.model) else { return nil }
+        let digest = TextDigest(title: memory.title, content: memory.content)
+        return vectors.entries.first { $0.text == digest }.map { StoredVectors(model: vectors.model, bytes: $0.vector) }
+    }
+
+    func setVector(_ row: Int64, _ vector: StoredVectors) throws(StoreError) {
         let values: [Value] = [
             .integer(row), .text(vector.model), .integer(Int64(bitPattern: index)), .blob(vector.bytes),
         ]
-        if try hasVector(row) {
+        if meta.hasModels { try removeIfPresent(.passages, key: [.integer(row), .text(vector.model)]) }
+        if let before = try vectorModel(row) {
             try update(.vectors, values)
+            if !before.hasSameBytes(as: vector.model) { changes.append(.vectorsRemoved(row: row, model: before)) }
         } else {
             try insert(.vectors, values)
             vectorsCount += 1
         }
-        changes.append(.vector(row: row, vector))
+        changes.append(.vectors(row: row, vector))
+    }
+
+    func setPassages(_ row: Int64, model: String, _ item: SetPassagesCommand.Item) throws(StoreError) {
+        // The indexes are not told of this removal, or a search in between would miss the row.
+        try removeVector(row, of: model)
+        try put(
+            .passages,
+            [.integer(row), .text(model), .integer(Int64(bitPattern: index)), .count(item.count), .blob(item.vectors)])
+        changes.append(.vectors(row: row, StoredVectors(model: model, bytes: item.vectors, passageCount: item.count)))
+    }
+
+    /// - Returns: whether the row had any of this model.
+    func removeVectors(_ row: Int64, of model: String) throws(StoreError) -> Bool {
+        let key: [Value] = [.integer(row), .text(model)]
+        if try has(.passages, key: key) {
+            try remove(.passages, key: key)
+        } else if try !removeVector(row, of: model) {
+            return false
+        }
+        changes.append(.vectorsRemoved(row: row, model: model))
+        return true
+    }
+
+    private func removePassages(_ row: Int64) throws(StoreError) {
+        guard meta.hasModels else { return }
+        let sql = "SELECT model FROM passages WHERE row = ?1 ORDER BY model"
+        for model in try rows(sql, [.integer(row)], { $0.text(0) }) { _ = try removeVectors(row, of: model) }
     }
 
     private func removeVector(_ row: Int64) throws(StoreError) {
-        guard try hasVector(row) else { return }
-        try remove(.vectors, key: [.integer(row)])
-        vectorsCount -= 1
-        changes.append(.vector(row: row, nil))
+        guard let model = try vectorModel(row), try removeVector(row, of: model) else { return }
+        changes.append(.vectorsRemoved(row: row, model: model))
     }
 
-    private func hasVector(_ row: Int64) throws(StoreError) -> Bool {
-        guard vectorsCount > 0 else { return false }
-        return try self.row("SELECT 1 FROM vectors WHERE row = ?1", [.integer(row)]) { _ in true } ?? false
+    @discardableResult
+    private func removeVector(_ row: Int64, of model: String) throws(StoreError) -> Bool {
+        guard try vectorModel(row)?.hasSameBytes(as: model) == true else { return false }
+        try remove(.vectors, key: [.integer(row)])
+        vectorsCount -= 1
+        return true
+    }
+
+    /// Whose vector the row has in the table `vectors`.
+    private func vectorModel(_ row: Int64) throws(StoreError) -> String? {
+        guard vectorsCount > 0 else { return nil }
+        return try self.row("SELECT model FROM vectors WHERE row = ?1", [.integer(row)]) { $0.text(0) }
     }
 }
 

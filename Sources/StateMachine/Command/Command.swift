@@ -41,6 +41,9 @@ public enum Command: Hashable, Sendable {
     case signer(SignerCommand)
     case signedLink(SignedLinkCommand)
     case moveSigned(MoveSignedCommand)
+    case setPassages(SetPassagesCommand)
+    case useModel(UseModelCommand)
+    case modelStep(ModelStepCommand)
 
     func accept<Visitor: CommandVisitor>(_ visitor: inout Visitor) throws(Visitor.Failure) -> Visitor.Answer {
         switch self {
@@ -81,6 +84,9 @@ public enum Command: Hashable, Sendable {
         case .signer(let body): try visitor.visit(body)
         case .signedLink(let body): try visitor.visit(body)
         case .moveSigned(let body): try visitor.visit(body)
+        case .setPassages(let body): try visitor.visit(body)
+        case .useModel(let body): try visitor.visit(body)
+        case .modelStep(let body): try visitor.visit(body)
         }
     }
 
@@ -123,5 +129,8 @@ public enum Command: Hashable, Sendable {
         CommandDecoder(Command.signer),
         CommandDecoder(Command.signedLink),
         CommandDecoder(Command.moveSigned),
+        CommandDecoder(Command.setPassages),
+        CommandDecoder(Command.useModel),
+        CommandDecoder(Command.modelStep),
     ]
 }

@@ -26,7 +26,7 @@ public struct CommandEnvelope: Hashable, Sendable {
 
     /// The level of the cluster from which on it may be proposed.
     public var featureLevel: UInt16 {
-        if credential != nil { return FeatureLevel.keys }
+        if credential != nil { return max(command.featureLevel, FeatureLevel.keys) }
         if terms != nil { return max(command.featureLevel, FeatureLevel.rules) }
         let least = caller != nil ? FeatureLevel.changes : vectors != nil ? FeatureLevel.baseline : 0
         return max(command.featureLevel, least)

@@ -10,6 +10,8 @@ public enum FeatureLevel {
     public static let rules: UInt16 = 4
     /// This level adds keys with their rights, the credential of a command, and signatures.
     public static let keys: UInt16 = 5
+    /// This level adds the cluster's embedding model, the passages of long memories, and vectors of 16-bit floats.
+    public static let models: UInt16 = 6
     /// This build follows every level up to this one.
-    public static let max: UInt16 = 5
+    public static let max: UInt16 = 6
 }

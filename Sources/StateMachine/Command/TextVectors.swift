@@ -14,6 +14,13 @@ public struct TextDigest: Hashable, Sendable {
     public init(_ text: String) { bytes = Array(SHA256Digest.of(Array(text.utf8)).prefix(Self.byteCount)) }
 
     public init(title: String, content: String) { self.init(EmbeddedText.of(title: title, content: content)) }
+
+    init(from reader: inout ByteReader) throws(CodecError) {
+        bytes = try reader.blob("text digest", max: Self.byteCount)
+        guard bytes.count == Self.byteCount else {
+            throw reader.failure("text digest: \(bytes.count) bytes, must be \(Self.byteCount)")
+        }
+    }
 }
 
 public enum EmbeddedText {
@@ -61,11 +68,7 @@ extension TextVectors.Entry {
         writer.blob(vector)
     }
     init(from reader: inout ByteReader) throws(CodecError) {
-        let digest = try reader.blob("text digest", max: TextDigest.byteCount)
-        guard digest.count == TextDigest.byteCount else {
-            throw reader.failure("text digest: \(digest.count) bytes, must be \(TextDigest.byteCount)")
-        }
-        text = TextDigest(bytes: digest)
+        text = try TextDigest(from: &reader)
         vector = try reader.blob("vector", max: CommandLimits.vectorBytesMax)
         guard !vector.isEmpty, vector.count.isMultiple(of: 4) else {
             throw reader.failure("vector: \(vector.count) bytes are no 32-bit floats")

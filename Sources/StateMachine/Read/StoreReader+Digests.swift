@@ -73,6 +73,7 @@ extension StoreReader {
             + (hasChanges ? Table.ofChanges.map(\.name) : [])
         var later: [String] = hasRules ? Table.ofRules.map(\.name) : []
         if hasKeys { later += Table.ofKeys.map(\.name) }
+        if database.hasModelTables { later += Table.ofModels.map(\.name) }
         return (names + later).compactMap { name in Table.keys[name].map { (name, $0) } }
     }
 }

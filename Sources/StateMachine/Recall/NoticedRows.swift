@@ -11,14 +11,14 @@ struct NoticedRows {
     /// In order of notice, with rows that do not wait any more.
     private var queue: [Int64] = []
     private var head = 0
-    /// Whether rows were left out since this was last set to false.
-    var hasOverflowed = false
+    /// Whether rows may have been left out since this was last set to false. At first nobody has looked at any.
+    var isPartial = true
 
     var count: Int { waiting.count }
 
     mutating func add(_ row: Int64) {
         guard waiting.count < NoticedRows.countMax else {
-            hasOverflowed = true
+            isPartial = true
             return
         }
         guard waiting.insert(row).inserted else { return }

@@ -16,34 +16,33 @@ struct RecallContents {
         let coveredIndex: UInt64
     }
 
-    /// - Parameters:
-    ///   - kept: an index of vectors of this model, from this cluster; it is brought up to date and used.
-    ///   - path: the file of one, if `kept` is nil.
-    init(
-        _ database: Database, model: VectorModel?, appliedIndex: UInt64, kept: Kept? = nil,
-        path: String? = nil
-    ) throws(StoreError) {
-        state.appliedIndex = appliedIndex
-        try readRows(database)
-        guard let model else { return }
-        let kept = kept ?? path.flatMap { open($0, model, appliedIndex: appliedIndex) }
-        if let kept {
-            state.vectors = RowVectors(model, index: kept.index)
-            // None of it is in a file of this generation.
-            if path == nil { state.unsavedCount = kept.index.liveCount }
-            // This names an index, which the stand-in for an absent table does not have.
-            if !database.hasStandIn(for: .vectors) { try catchUp(database, model, coveredIndex: kept.coveredIndex) }
-        } else {
-            state.vectors = RowVectors(model, index: try Self.empty(model))
-            try readVectors(database, model)
-        }
+    /// A model whose vectors are to be in memory, and what there is of them beside the database.
+    struct Source {
+        var model: VectorModel
+        /// Where they are kept between starts.
+        var path: String?
+        var hasFile = false
+        /// An index of vectors of this model, from this cluster; it is brought up to date and used.
+        var kept: Kept?
     }
 
-    private static func empty(_ model: VectorModel) throws(StoreError) -> VectorIndex {
-        do throws(VectorIndexError) {
-            return try VectorIndex(parameters: RowVectors.parameters(model))
-        } catch {
-            throw StoreError(doing: "make the index of vectors", message: error.description)
+    init(_ database: Database, _ sources: [Source], appliedIndex: UInt64) throws(StoreError) {
+        state.appliedIndex = appliedIndex
+        try readRows(database)
+        for source in sources {
+            var kept = source.kept
+            if source.hasFile, let path = source.path { kept = open(path, source.model, appliedIndex: appliedIndex) }
+            var found = try ModelVectors(source.model, path: source.path, index: kept?.index)
+            // None of it is in a file of this generation.
+            found.unsavedCount = source.kept?.index.liveCount ?? 0
+            if let kept {
+                try catchUp(&found, database, coveredIndex: kept.coveredIndex)
+            } else {
+                try database.eachVectors(of: source.model.tag, in: 0 ... .max) { row, passages in
+                    if state.directory.packed(row) != nil { found.set(row, passages) }
+                }
+            }
+            state.models.append(found)
         }
     }
 
@@ -69,7 +68,7 @@ struct RecallContents {
                 return nil
             }
             // Before that entry nothing has to be read again.
-            state.durableIndex = opened.coveredIndex
+            state.durableIndex = max(state.durableIndex, opened.coveredIndex)
             return Kept(index: opened.index, coveredIndex: opened.coveredIndex)
         } catch {
             note = "\(path): \(error.description): made anew"
@@ -77,56 +76,51 @@ struct RecallContents {
         }
     }
 
-    private mutating func readVectors(_ database: Database, _ model: VectorModel) throws(StoreError) {
-        let statement = try database.statement("SELECT row, vector FROM vectors WHERE model = ?1 ORDER BY row")
-        defer { statement.reset() }
-        try statement.bind(1, model.tag)
-        while try statement.step() {
-            let row = statement.int64(0)
-            guard state.directory.packed(row) != nil else { continue }
-            state.setVector(row, statement.withBytes(1) { VectorBytes.floats($0) })
+    /// Reads narrow indexes of all vectors, and of the vectors themselves those that changed since.
+    private func catchUp(_ found: inout ModelVectors, _ database: Database, coveredIndex: UInt64) throws(StoreError) {
+        var wanted: Set<Int64> = []
+        func adopt(_ all: Statement, isDoubted: Bool) throws(StoreError) {
+            defer { all.reset() }
+            while try all.step() {
+                let row = all.int64(0)
+                guard state.directory.packed(row) != nil else { continue }
+                found.vectors.adopt(row)
+                let hasChanged = UInt64(bitPattern: all.int64(1)) > coveredIndex
+                if isDoubted || hasChanged || !found.vectors.has(row) { wanted.insert(row) }
+            }
         }
+        // This names an index, which the stand-in for an absent table does not have.
+        if !database.hasStandIn(for: .vectors) {
+            // That index does not say whose vector a row has, and after a drop it may be another model's only.
+            try adopt(
+                database.statement("SELECT row, changed_index FROM vectors INDEXED BY vectors_changed"),
+                isDoubted: try ModelStanding(database).droppedIndex > coveredIndex)
+        }
+        if database.hasModelTables {
+            let all = try database.statement("SELECT row, changed_index FROM passages WHERE model = ?1")
+            try all.bind(1, found.model.tag)
+            try adopt(all, isDoubted: false)
+        }
+        removeUnknown(&found)
+        for row in wanted.sorted() { try read(row, into: &found, database) }
     }
 
-    /// Reads a narrow index of all vectors, and of the vectors themselves those that changed since.
-    private mutating func catchUp(
-        _ database: Database, _ model: VectorModel, coveredIndex: UInt64
-    ) throws(StoreError) {
-        var wanted: [Int64] = []
-        let all = try database.statement("SELECT row, changed_index FROM vectors INDEXED BY vectors_changed")
-        defer { all.reset() }
-        while try all.step() {
-            let row = all.int64(0)
-            guard state.directory.packed(row) != nil else { continue }
-            state.vectors?.adopt(row)
-            let isKnown = state.vectors?.has(row) == true
-            if !isKnown || UInt64(bitPattern: all.int64(1)) > coveredIndex { wanted.append(row) }
-        }
-        removeUnknown()
-        let one = try database.statement("SELECT model, vector FROM vectors WHERE row = ?1")
-        defer { one.reset() }
-        for row in wanted.sorted() {
-            try one.bind(1, row)
-            if try one.step() { take(row, one, model) }
-            one.reset()
-        }
-    }
-
-    private mutating func take(_ row: Int64, _ statement: Statement, _ model: VectorModel) {
-        guard statement.text(0).hasSameBytes(as: model.tag) else { return state.removeVector(row) }
-        let vector = statement.withBytes(1) { VectorBytes.floats($0) }
-        // Often the file has it: what it covers is told by the last entry that was durable.
-        let prepared = state.vectors?.prepared(vector).map { Array($0.prefix(model.dimension)) }
-        if let known = state.vectors?.vector(row), known == prepared { return }
-        state.setVector(row, vector)
+    private func read(_ row: Int64, into found: inout ModelVectors, _ database: Database) throws(StoreError) {
+        var stored: [[Float]] = []
+        try database.eachVectors(of: found.model.tag, in: row...row) { stored = $1 }
+        guard !stored.isEmpty else { return found.remove(row) }
+        // Often the file has them: what it covers is told by the last entry that was durable.
+        let prepared = stored.map { Array(found.vectors.prepared($0)?.prefix(found.model.dimension) ?? []) }
+        if found.vectors.passages(row) != prepared { found.set(row, stored) }
     }
 
     /// Vectors of rows that are gone, or have none any more.
-    private mutating func removeUnknown() {
-        guard let vectors = state.vectors else { return }
-        for (_, key) in vectors.index.keysBySlot() where !vectors.has(key) {
-            state.unsavedCount += 1
-            vectors.index.remove(key: key)
+    private func removeUnknown(_ found: inout ModelVectors) {
+        for (_, value) in found.vectors.index.keysBySlot() {
+            let key = PassageKey(value)
+            guard found.vectors.slots.slot(key.row, passage: key.passage) == nil else { continue }
+            found.unsavedCount += 1
+            found.vectors.index.remove(key: value)
         }
     }
 }

@@ -1,4 +1,4 @@
-/// What recall keeps in memory beside the database: the facts of every row, and the vectors of one model.
+/// What recall keeps in memory beside the database: the facts of every row, and the vectors of the node's models.
 ///
 /// A transaction's changes are taken in after its COMMIT and before anybody is told of it, so a read that waited for a
 /// log index finds here all that was applied up to it. What happens meanwhile can put this state ahead of or behind a
@@ -10,34 +10,27 @@ import VectorIndex
 final class RecallIndex: Sendable {
     struct State {
         var directory = RowDirectory()
-        var vectors: RowVectors?
-        /// Rows without a vector of the model, as far as they were noticed and not given out yet.
-        var missing = NoticedRows()
-        /// The same, whether they were given out or not.
-        var awaiting = AwaitingRows()
-        var singlyWritten = SinglyWrittenRows()
+        /// The first is meant where no model is named.
+        var models: [ModelVectors] = []
         /// The index of the log whose effects are in here.
         var appliedIndex: UInt64 = 0
         /// Up to where they survive a power cut.
         var durableIndex: UInt64 = 0
-        /// Changes of vectors since the file was written.
-        var unsavedCount = 0
-        /// Vectors that the index did not take, and why the last one was not taken.
-        var refused: (count: Int, reason: String)?
+
+        /// nil when the vectors of that model are not kept, or not all read yet.
+        func place(of tag: String?) -> Int? {
+            let place = models.firstIndex { tag == nil || $0.model.tag == tag }
+            return place.flatMap { models[$0].loadedRow == nil ? $0 : nil }
+        }
     }
-    let model: VectorModel?
-    /// Where the vectors are kept between starts; nil: nowhere.
-    let path: String?
     let state: Mutex<State>
     let wordCounts = WordCounts()
     /// Told when there is something to link.
-    private let wake: @Sendable () -> Void
+    let wake: @Sendable () -> Void
 
     /// - Parameters:
     ///   - contents: what a start read from the database (`RecallContents`).
-    init(_ contents: RecallContents, model: VectorModel?, path: String?, wake: @escaping @Sendable () -> Void = {}) {
-        self.model = model
-        self.path = path
+    init(_ contents: RecallContents, wake: @escaping @Sendable () -> Void = {}) {
         self.wake = wake
         state = Mutex(contents.state)
     }
@@ -51,35 +44,22 @@ final class RecallIndex: Sendable {
         let hasNews = state.withLock { state in
             state.appliedIndex = appliedIndex
             state.durableIndex = max(state.durableIndex, durableIndex)
-            let before = state.unsavedCount
+            let before = state.models.reduce(0) { $0 + $1.unsavedCount }
             for change in changes { apply(change, &state) }
-            return state.unsavedCount > before
+            return state.models.reduce(0) { $0 + $1.unsavedCount } > before
         }
         if hasNews { wake() }
     }
 
     private func apply(_ change: RowChange, _ state: inout State) {
         switch change {
-        case .written(let row, let facts):
-            state.directory.write(row, facts)
-            if state.vectors?.has(row) == false { state.lacksVector(row) }
+        case .written(let row, let facts): state.directory.write(row, facts)
         case .touched(let row, let tier, let expiresAt, let version):
             state.directory.touch(row, tier: tier, expiresAt: expiresAt, version: version)
-        case .removed(let row):
-            state.directory.remove(row)
-            state.removeVector(row)
-            state.lacksNothing(row)
-        case .vector(let row, let vector):
-            guard let model else { return }
-            if let vector, vector.model.hasSameBytes(as: model.tag) {
-                state.setVector(row, vector.bytes.withUnsafeBytes { VectorBytes.floats($0) })
-                state.lacksNothing(row)
-            } else {
-                state.removeVector(row)
-                // The vector of a removed row goes too, and it may be told of after it.
-                if state.directory.packed(row) != nil { state.lacksVector(row) }
-            }
+        case .removed(let row): state.directory.remove(row)
+        case .vectors, .vectorsRemoved: break
         }
+        for place in state.models.indices { state.models[place].apply(change, state.directory) }
     }
 
     /// Everything up to there survives a power cut.
@@ -89,29 +69,28 @@ final class RecallIndex: Sendable {
 
     // MARK: reads
 
-    /// Rows that were written without a vector lately, first noticed first; they are not given out again.
-    /// - Parameter newest: so many of them are taken from the other end.
-    func takeMissing(limit: Int, newest: Int = 0) -> [Int64] {
-        state.withLock { $0.missing.take(limit - newest) + $0.missing.takeNewest(newest) }
-    }
-
-    /// Notices every row that has no vector of the model.
-    func noticeAll(rows: [Int64]) {
-        // Apply and reads take turns with it.
-        for start in stride(from: 0, to: rows.count, by: 1_000) {
-            state.withLock { state in
-                for row in rows[start..<min(rows.count, start + 1_000)] where state.vectors?.has(row) == false {
-                    state.missing.add(row)
-                }
-            }
+    /// Runs `body` under the lock.
+    /// - Returns: nil when the vectors of that model are not kept, or not all read yet.
+    @discardableResult
+    func withVectors<Result: Sendable>(
+        of tag: String?, _ body: (inout ModelVectors, RowDirectory) -> Result
+    ) -> Result? {
+        state.withLock { state in
+            guard let place = state.place(of: tag) else { return nil }
+            return body(&state.models[place], state.directory)
         }
     }
 
-    /// Whether more rows had no vector than were noticed; told once.
-    func takeMissingOverflow() -> Bool {
-        state.withLock { state in
-            defer { state.missing.hasOverflowed = false }
-            return state.missing.hasOverflowed
+    /// Notices those of the rows that have fewer vectors of the model than `count`.
+    func notice(rows: [Int64], withFewerThan count: Int, of tag: String?) {
+        // Apply and reads take turns with it.
+        for start in stride(from: 0, to: rows.count, by: 1_000) {
+            withVectors(of: tag) { kept, _ in
+                for row in rows[start..<min(rows.count, start + 1_000)]
+                where kept.vectors.slots.slot(row, passage: count - 1) == nil {
+                    kept.missing.add(row)
+                }
+            }
         }
     }
 
@@ -125,108 +104,11 @@ final class RecallIndex: Sendable {
 
     /// One state of both, which nothing changes: a recall takes its time, and apply waits for nobody. What apply changes
     /// meanwhile it copies first, in pieces of a thousand rows.
-    func view() -> RecallView {
-        state.withLock { RecallView(directory: $0.directory, vectors: $0.vectors, awaiting: $0.awaitingRows()) }
-    }
-
-    var report: VectorReport {
+    func view(of tag: String? = nil) -> RecallView {
         state.withLock { state in
-            let index = state.vectors?.index
-            return VectorReport(
-                vectors: state.vectors?.count ?? 0, rows: state.directory.count, unlinked: index?.unlinkedCount ?? 0,
-                bytes: index?.memory.total ?? 0, refused: state.refused?.count ?? 0,
-                refusal: state.refused?.reason)
-        }
-    }
-}
-
-extension RecallIndex.State {
-    /// The rows without a vector that a question waits for: all of few, else the last that were written one by one.
-    mutating func awaitingRows() -> [Int64] {
-        guard let vectors, directory.count > vectors.count else { return [] }
-        guard directory.count - vectors.count <= AwaitingRows.countMax else {
-            return singlyWritten.awaiting { [directory] in !vectors.has($0) && directory.packed($0) != nil }
-        }
-        if !awaiting.isComplete {
-            // Once after a start and once after an import, not for each question.
-            var all: Set<Int64> = []
-            directory.eachRow { row, _ in if !vectors.has(row) { all.insert(row) } }
-            awaiting.replace(by: all)
-        }
-        return awaiting.sorted
-    }
-
-    mutating func lacksVector(_ row: Int64) {
-        missing.add(row)
-        awaiting.add(row)
-        if let version = directory.packed(row)?.version { singlyWritten.add(row, version: version) }
-    }
-
-    mutating func lacksNothing(_ row: Int64) {
-        missing.remove(row)
-        awaiting.remove(row)
-    }
-
-    mutating func setVector(_ row: Int64, _ vector: [Float]) {
-        unsavedCount += 1
-        do throws(VectorIndexError) {
-            guard try vectors?.set(row, vector) == false else { return }
-            refuse("a vector of another length, or of none")
-        } catch {
-            // The row stays findable by its words, and by meaning after the next start, should there be room then.
-            vectors?.remove(row)
-            refuse(error.description)
-        }
-    }
-
-    mutating func removeVector(_ row: Int64) {
-        guard vectors?.has(row) == true else { return }
-        unsavedCount += 1
-        vectors?.remove(row)
-    }
-
-    private mutating func refuse(_ reason: String) { refused = ((refused?.count ?? 0) + 1, reason) }
-}
-
-/// What a node says of its vectors.
-public struct VectorReport: Sendable, Equatable {
-    /// Vectors of the model, and rows.
-    public var vectors: Int
-    public var rows: Int
-    /// Found by comparison with each, until they are linked into the graph.
-    public var unlinked: Int
-    /// Memory, with pages of the file that the system may drop.
-    public var bytes: Int
-    /// Vectors that could not be taken, and why the last one could not.
-    public var refused: Int
-    public var refusal: String?
-
-    public init(vectors: Int, rows: Int, unlinked: Int, bytes: Int, refused: Int, refusal: String?) {
-        self.vectors = vectors
-        self.rows = rows
-        self.unlinked = unlinked
-        self.bytes = bytes
-        self.refused = refused
-        self.refusal = refusal
-    }
-}
-
-/// Vectors as they are stored: little-endian 32-bit floats.
-public enum VectorBytes {
-    public static func bytes(_ vector: [Float]) -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(vector.count * 4)
-        for value in vector {
-            let bits = value.bitPattern
-            for shift in [0, 8, 16, 24] { bytes.append(UInt8(truncatingIfNeeded: bits >> UInt32(shift))) }
-        }
-        return bytes
-    }
-
-    /// Bytes beyond the last whole float are ignored.
-    public static func floats(_ bytes: UnsafeRawBufferPointer) -> [Float] {
-        (0..<bytes.count / 4).map { place in
-            Float(bitPattern: UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: 4 * place, as: UInt32.self)))
+            guard let place = state.place(of: tag) else { return RecallView(directory: state.directory, vectors: nil) }
+            let awaiting = state.models[place].awaitingRows(state.directory)
+            return RecallView(directory: state.directory, vectors: state.models[place].vectors, awaiting: awaiting)
         }
     }
 }

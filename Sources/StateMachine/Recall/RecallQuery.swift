@@ -46,6 +46,8 @@ public struct RecallQuery: Hashable, Sendable {
     /// The context as the store's model sees it, of unit length; nil: words alone.
     public var vector: [Float]?
     public var late = LateVectors()
+    /// Each hit that is a long memory names its best passage.
+    public var wantsPassages = false
     public init(
         context: String, namespace: String? = nil, limit: Int = 10, tags: [String] = [], since: String? = nil,
         until: String? = nil, asAgent: String? = nil, budgetTokens: Int? = nil
@@ -88,6 +90,10 @@ public struct RecallHit: Hashable, Sendable {
     /// Rounded to three decimals, half away from zero.
     public var score: Double
     public var parts: Parts
+    /// The part of a long memory's content that fits the question best, if the query wants it.
+    public var passage: String?
+    /// That passage, or all of a short memory's content.
+    public var snippet: String { passage ?? memory.content }
     public init(memory: Memory, score: Double, parts: Parts = Parts()) {
         self.memory = memory
         self.score = score

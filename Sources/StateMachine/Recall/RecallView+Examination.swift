@@ -21,7 +21,7 @@ extension RecallView {
     private func described(_ row: Int64) -> String {
         guard let packed = directory.packed(row) else { return "missing" }
         let namespace = directory.namespaces[Int(packed.namespace) - 1].name
-        let vector = vectors?.vector(row).map { "\($0)" } ?? "none"
+        let vector = vectors?.passages(row) ?? []
         return "\(namespace) \(packed.tier) \(packed.scope) \(packed.created) \(packed.expires) \(packed.tagBits) "
             + "\(packed.version) \(packed.previous) \(packed.next) vector \(vector)"
     }

@@ -9,7 +9,9 @@ struct RecallView {
     /// Rows that have none, as far as a question brings one for them.
     var awaiting: [Int64] = []
     /// Vectors of some of these, brought by the question.
-    var late: [Int64: [Float]] = [:]
+    var late: [Int64: [[Float]]] = [:]
+    /// So many passages of a row are compared. The row counts by the best of them.
+    var passagesMax = Passages.vectorsMax
 
     private enum Search {
         /// Candidates of a walk for each result that is wanted.
@@ -36,10 +38,14 @@ struct RecallView {
     }
 
     /// nil: the row has no vector.
-    func cosine(_ row: Int64, _ query: [Float]) -> Float? {
-        if let cosine = vectors?.cosine(row, query) { return cosine }
-        guard let vector = late[row], vector.count == query.count else { return nil }
-        return zip(vector, query).reduce(0) { $0 + $1.0 * $1.1 }
+    func cosine(_ row: Int64, _ query: [Float]) -> Float? { cosines(row, query).max() }
+
+    /// For each of the row's passages that has a vector.
+    func cosines(_ row: Int64, _ query: [Float]) -> [Float] {
+        if let vectors, vectors.has(row) { return vectors.cosines(row, query, countMax: passagesMax) }
+        return (late[row] ?? []).filter { $0.count == query.count }.map {
+            zip($0, query).reduce(0) { $0 + $1.0 * $1.1 }
+        }
     }
 
     /// Rows that may pass, nearest first.
@@ -61,7 +67,11 @@ struct RecallView {
     ) throws(StoreError) -> [NearRow] {
         guard let vectors, let query = vectors.prepared(vector), count > 0 else { return [] }
         do throws(VectorIndexError) {
-            if !filter.isSelective, let found = try nearestOfAll(query, count: count, filter, vectors) { return found }
+            // Only a bitmap can leave out later passages.
+            let takesAll = passagesMax > 1 || vectors.slots.passageCount == vectors.count
+            if takesAll, !filter.isSelective, let found = try nearestOfAll(query, count: count, filter, vectors) {
+                return found
+            }
             return try nearestOfPassing(query, count: count, filter, vectors)
         } catch {
             throw StoreError(doing: "search the vectors", message: error.description)
@@ -73,34 +83,56 @@ struct RecallView {
     private func nearestOfAll(
         _ query: [Float], count: Int, _ filter: RowFilter, _ vectors: RowVectors
     ) throws(VectorIndexError) -> [NearRow]? {
-        let wanted = count + Search.spare
-        let found = try vectors.index.search(query, count: wanted, breadth: breadth(wanted))
+        let (found, areAll) = try matches(rows: count + Search.spare, vectors) { (wanted) throws(VectorIndexError) in
+            try vectors.index.search(query, count: wanted, breadth: breadth(wanted))
+        }
         let passing = rows(found, filter)
-        return passing.count >= count || found.count < wanted ? Array(passing.prefix(count)) : nil
+        return passing.count >= count || areAll ? Array(passing.prefix(count)) : nil
     }
 
     private func nearestOfPassing(
         _ query: [Float], count: Int, _ filter: RowFilter, _ vectors: RowVectors
     ) throws(VectorIndexError) -> [NearRow] {
         var allowed = SlotBitmap(slots: vectors.slotCount)
-        eachPassing(filter) { row in if let slot = vectors.slots.slot(row) { allowed.insert(slot) } }
-        let later = SlotsAfter(first: vectors.slotCount) { key in directory.packed(key).map(filter.passes) ?? false }
-        let found = try vectors.index.search(
-            query, count: count, breadth: breadth(count), allowed: allowed, later: later)
-        return rows(found, filter)
+        eachPassing(filter) { row in vectors.slots.eachSlot(row, countMax: passagesMax) { allowed.insert($0) } }
+        let later = SlotsAfter(first: vectors.slotCount) { value in
+            let key = PassageKey(value)
+            return key.passage < passagesMax && directory.packed(key.row).map(filter.passes) == true
+        }
+        let (found, _) = try matches(rows: count, vectors) { (wanted) throws(VectorIndexError) in
+            try vectors.index.search(query, count: wanted, breadth: breadth(wanted), allowed: allowed, later: later)
+        }
+        return Array(rows(found, filter).prefix(count))
+    }
+
+    /// Searches for more and more vectors until they belong to enough rows, because a long memory may take many places.
+    /// - Returns: also whether there are no more.
+    private func matches(
+        rows wanted: Int, _ vectors: RowVectors, _ search: (Int) throws(VectorIndexError) -> [VectorMatch]
+    ) throws(VectorIndexError) -> (found: [VectorMatch], areAll: Bool) {
+        let laterCount = passagesMax > 1 ? vectors.slots.passageCount - vectors.count : 0
+        let askedMax = min(wanted * passagesMax, wanted + laterCount)
+        var asked = min(askedMax, wanted + wanted / 2)
+        while true {
+            let found = try search(asked)
+            guard found.count >= asked, asked < askedMax else { return (found, found.count < asked) }
+            let rowCount = Set(found.map { PassageKey($0.key).row }).count
+            guard rowCount < wanted else { return (found, false) }
+            asked = min(askedMax, 1 + asked * wanted * 3 / (2 * rowCount))
+        }
     }
 
     private func breadth(_ wanted: Int) -> Int { max(Search.breadthMin, Search.breadthFactor * wanted) }
 
+    /// Each row once, by its best match.
     private func rows(_ found: [VectorMatch], _ filter: RowFilter) -> [NearRow] {
-        // A row whose vector was being replaced may be there with both.
         var seen = Set<Int64>(minimumCapacity: found.count)
         return found.compactMap { match in
-            guard let packed = directory.packed(match.key), filter.passes(packed), seen.insert(match.key).inserted
-            else {
-                return nil
-            }
-            return NearRow(row: match.key, cosine: match.score)
+            let key = PassageKey(match.key)
+            guard key.passage < passagesMax, let packed = directory.packed(key.row), filter.passes(packed),
+                seen.insert(key.row).inserted
+            else { return nil }
+            return NearRow(row: key.row, cosine: match.score)
         }
     }
 

@@ -39,25 +39,38 @@ struct RowVectors {
         return prepared
     }
 
-    /// - Returns: whether the row has the vector now; else it has none.
-    mutating func set(_ row: Int64, _ vector: [Float]) throws(VectorIndexError) -> Bool {
-        guard let prepared = prepared(vector) else {
-            remove(row)
-            return false
+    /// - Parameter passages: in their order; those from the first unusable one on are left out.
+    /// - Returns: whether the row has them all now.
+    mutating func set(_ row: Int64, _ passages: [[Float]]) throws(VectorIndexError) -> Bool {
+        var count = 0
+        while count < passages.count, let prepared = prepared(passages[count]) {
+            let key = PassageKey(row: row, passage: count)
+            slots.set(key, try index.append(key: key.value, vector: prepared))
+            slotCount = index.slotCount
+            count += 1
         }
-        slots.set(row, try index.append(key: row, vector: prepared))
-        slotCount = index.slotCount
-        return true
+        remove(row, from: count)
+        return count == passages.count
     }
 
-    mutating func remove(_ row: Int64) {
-        guard has(row) else { return }
-        index.remove(key: row)
-        slots.set(row, nil)
+    mutating func remove(_ row: Int64, from first: Int = 0) {
+        var passage = first
+        while slots.slot(row, passage: passage) != nil {
+            let key = PassageKey(row: row, passage: passage)
+            index.remove(key: key.value)
+            slots.set(key, nil)
+            passage += 1
+        }
     }
 
     /// Knows a row again that the index already has.
-    mutating func adopt(_ row: Int64) { slots.set(row, index.slot(of: row)) }
+    mutating func adopt(_ row: Int64) {
+        for passage in 0..<Passages.vectorsMax {
+            let key = PassageKey(row: row, passage: passage)
+            guard let slot = index.slot(of: key.value) else { return }
+            slots.set(key, slot)
+        }
+    }
 
     /// Moves to another index, with everything in it.
     mutating func move(to other: VectorIndex, slots table: SlotTable) {
@@ -65,12 +78,17 @@ struct RowVectors {
         slots = table
     }
 
-    func vector(_ row: Int64) -> [Float]? {
-        slots.slot(row).map { Array(index.vector(slot: $0).prefix(dimension)) }
+    func passages(_ row: Int64) -> [[Float]] {
+        var found: [[Float]] = []
+        slots.eachSlot(row) { found.append(Array(index.vector(slot: $0).prefix(dimension))) }
+        return found
     }
 
-    func cosine(_ row: Int64, _ query: [Float]) -> Float? {
-        guard let slot = slots.slot(row), let prepared = prepared(query) else { return nil }
-        return index.score(slot: slot, query: prepared)
+    /// For each of the row's first passages.
+    func cosines(_ row: Int64, _ query: [Float], countMax: Int) -> [Float] {
+        guard has(row), let prepared = prepared(query) else { return [] }
+        var found: [Float] = []
+        slots.eachSlot(row, countMax: countMax) { found.append(index.score(slot: $0, query: prepared)) }
+        return found
     }
 }

@@ -1,15 +1,45 @@
-/// Where in the vector index a row's vector is.
+/// Where in the vector index the vectors of a row are.
 ///
 /// The index itself has the last word, because a slot named here may have been vacated since this copy was taken.
 struct SlotTable {
-    private var slots = RowChunks<UInt32>()
+    /// By passage. Most rows are in the first only.
+    private var slots = [RowChunks<UInt32>()]
 
     /// Rows that have one.
-    var count: Int { slots.count }
+    var count: Int { slots[0].count }
+    /// The vectors of all rows together.
+    var passageCount: Int { slots.reduce(0) { $0 + $1.count } }
 
-    func slot(_ row: Int64) -> Int? { slots[row].map { Int($0) } }
+    func slot(_ row: Int64, passage: Int = 0) -> Int? {
+        passage < slots.count ? slots[passage][row].map { Int($0) } : nil
+    }
 
-    mutating func set(_ row: Int64, _ slot: Int?) { slots.set(row, slot.map { UInt32($0) } ?? .vacant) }
+    /// Calls `body` with the slots of the row's first passages, in their order.
+    func eachSlot(_ row: Int64, countMax: Int = Passages.vectorsMax, _ body: (Int) -> Void) {
+        for passage in 0..<countMax {
+            guard let slot = slot(row, passage: passage) else { return }
+            body(slot)
+        }
+    }
+
+    mutating func set(_ key: PassageKey, _ slot: Int?) {
+        while slots.count <= key.passage { slots.append(RowChunks()) }
+        slots[key.passage].set(key.row, slot.map { UInt32($0) } ?? .vacant)
+    }
+}
+
+/// What a vector is called in the index. That of a first passage is the number of its row, as in the files of builds that
+/// had no others.
+struct PassageKey {
+    private static let rowBits: Int64 = 56
+
+    let value: Int64
+
+    init(_ value: Int64) { self.value = value }
+    init(row: Int64, passage: Int) { value = row | Int64(passage) << Self.rowBits }
+
+    var row: Int64 { value & (1 << Self.rowBits - 1) }
+    var passage: Int { Int(UInt64(bitPattern: value) >> UInt64(Self.rowBits)) }
 }
 
 extension UInt32: RowValue {

@@ -44,7 +44,7 @@ extension StoreReader {
     func compatCandidates(
         _ query: RecallQuery, _ view: RecallView, now: String
     ) throws(StoreError) -> [RecallCandidate] {
-        guard let vector = query.vector, index.model != nil else {
+        guard let vector = query.vector else {
             return try compatKeyword(query, limit: query.limit, now: now)
         }
         var pool = try compatKeyword(query, limit: max(3 * query.limit, 30), now: now)

@@ -54,9 +54,10 @@ extension StoreReader {
         query.namespace = query.namespace.map(spelled)
         query.namespaces = namespaces
         query.asAgent = position ?? query.asAgent.map(spelled)
-        if query.ranking == .keyword || index.model == nil { query.vector = nil }
-        let isHybrid = query.vector != nil
-        let (view, wantedTexts) = try isHybrid ? view(query.late, for: query, now: now) : (index.view(), [])
+        if query.ranking == .keyword { query.vector = nil }
+        let late = query.vector == nil ? LateVectors() : query.late
+        let (view, wantedTexts) = try view(late, for: query, hasPassages: query.ranking != .compat, now: now)
+        if view.vectors == nil { query.vector = nil }
         if !wantedTexts.isEmpty {
             var result = RecallResult(hits: [], tokensUsed: 0)
             result.wantedTexts = wantedTexts
@@ -70,7 +71,8 @@ extension StoreReader {
             hits = StoreReader.boosted(hits, from: namespace)
         }
         var result = StoreReader.withinBudget(hits, budgetTokens: query.budgetTokens)
-        result.isHybrid = isHybrid
+        if query.wantsPassages { try addPassages(to: &result.hits, query, view) }
+        result.isHybrid = query.vector != nil
         return result
     }
 

@@ -108,13 +108,19 @@ final class VectorKeeper: @unchecked Sendable {
             progress.notify()
             if !isBusy { signal.wait(beyond: seen) }
         }
-        save { $0.unsavedCount >= options.saveAtEndMin }
+        if let recall = current.withLock({ $0 }) {
+            for index in recall.vectorIndexes { save(recall, index) { $0.unsavedCount >= options.saveAtEndMin } }
+        }
         progress.end()
     }
 
     /// - Returns: whether there may be more to do at once.
     private func work() -> Bool {
-        guard let recall = current.withLock({ $0 }), let index = recall.vectorIndex else { return false }
+        guard let recall = current.withLock({ $0 }) else { return false }
+        return recall.vectorIndexes.map { work(recall, $0) }.contains(true)
+    }
+
+    private func work(_ recall: RecallIndex, _ index: VectorIndex) -> Bool {
         var linkedCount = 0
         do throws(VectorIndexError) {
             // Not put off for want of a quiet moment: there may never be one.
@@ -132,9 +138,9 @@ final class VectorKeeper: @unchecked Sendable {
             return false
         }
         if index.unlinkedCount <= options.linkBatch {
-            save { state in
-                let share = Double(state.vectors?.count ?? 0) * options.saveChangesShare
-                return state.unsavedCount >= max(options.saveChangesMin, Int(share))
+            save(recall, index) { kept in
+                let share = Double(kept.vectors.slots.passageCount) * options.saveChangesShare
+                return kept.unsavedCount >= max(options.saveChangesMin, Int(share))
             }
         }
         return linkedCount > 0
@@ -143,27 +149,30 @@ final class VectorKeeper: @unchecked Sendable {
     private func compact(_ recall: RecallIndex, _ index: VectorIndex) throws(VectorIndexError) -> Bool {
         guard let rebuild = try index.rebuilt(shouldStop: { self.signal.hasEnded }) else { return false }
         var slots = SlotTable()
-        for (slot, key) in rebuild.index.keysBySlot() { slots.set(key, slot) }
+        for (slot, key) in rebuild.index.keysBySlot() { slots.set(PassageKey(key), slot) }
         try recall.state.withLock { (state) throws(VectorIndexError) in
-            // Another index took its place: a snapshot came.
-            guard state.vectors?.index === index else { return }
+            // A snapshot came, or the node no longer uses the model.
+            guard let place = state.place(holding: index) else { return }
             let finished = try rebuild.finish()
-            for key in finished.removed { slots.set(key, nil) }
-            for (slot, key) in finished.index.keysBySlot(from: finished.firstNewSlot) { slots.set(key, slot) }
-            state.vectors?.move(to: finished.index, slots: slots)
-            state.unsavedCount += finished.index.slotCount
+            for key in finished.removed { slots.set(PassageKey(key), nil) }
+            for (slot, key) in finished.index.keysBySlot(from: finished.firstNewSlot) {
+                slots.set(PassageKey(key), slot)
+            }
+            state.models[place].vectors.move(to: finished.index, slots: slots)
+            state.models[place].unsavedCount += finished.index.slotCount
         }
         return true
     }
 
-    private func save(if isWorthIt: (RecallIndex.State) -> Bool) {
-        guard let recall = current.withLock({ $0 }), let path = recall.path, ContinuousClock.now >= saveNotBefore,
-            recall.state.withLock({ isWorthIt($0) }), hasRoom(recall, path)
-        else { return }
+    private func save(_ recall: RecallIndex, _ index: VectorIndex, if isWorthIt: (ModelVectors) -> Bool) {
+        let path = recall.state.withLock { state -> String? in
+            guard let place = state.place(holding: index), state.models[place].loadedRow == nil else { return nil }
+            return isWorthIt(state.models[place]) ? state.models[place].path : nil
+        }
+        guard let path, ContinuousClock.now >= saveNotBefore, hasRoom(for: index, path) else { return }
         let taken = recall.state.withLock { state -> (capture: VectorIndexCapture, changes: Int)? in
-            guard isWorthIt(state), let index = state.vectors?.index else { return nil }
-            let changes = state.unsavedCount
-            state.unsavedCount = 0
+            guard let place = state.place(holding: index) else { return nil }
+            let changes = exchange(&state.models[place].unsavedCount, with: 0)
             return (index.capture(coveredIndex: min(state.durableIndex, state.appliedIndex)), changes)
         }
         guard let taken else { return }
@@ -173,16 +182,16 @@ final class VectorKeeper: @unchecked Sendable {
             // The next start takes longer, that is all; a vector that comes a while later brings the next attempt.
             note(error.description)
             saveNotBefore = .now + .seconds(options.retrySeconds)
-            recall.state.withLock { $0.unsavedCount += taken.changes }
+            recall.state.withLock { state in
+                if let place = state.place(holding: index) { state.models[place].unsavedCount += taken.changes }
+            }
         }
     }
 
     /// The file is there twice while it is written.
-    private func hasRoom(_ recall: RecallIndex, _ path: String) -> Bool {
+    private func hasRoom(for index: VectorIndex, _ path: String) -> Bool {
         var status = statvfs()
-        guard let index = recall.vectorIndex, statvfs(StoreDirectory.parent(of: path), &status) == 0 else {
-            return true
-        }
+        guard statvfs(StoreDirectory.parent(of: path), &status) == 0 else { return true }
         let freeBytes = Double(status.f_bavail) * Double(status.f_frsize) - Double(growth?.pendingBytes ?? 0)
         let wantedBytes = Double(index.memory.total) + Double(options.freeBytesMin)
         guard freeBytes < wantedBytes else { return true }
@@ -198,5 +207,9 @@ final class VectorKeeper: @unchecked Sendable {
 }
 
 extension RecallIndex {
-    var vectorIndex: VectorIndex? { state.withLock { $0.vectors?.index } }
+    var vectorIndexes: [VectorIndex] { state.withLock { $0.models.map(\.vectors.index) } }
+}
+
+extension RecallIndex.State {
+    fileprivate func place(holding index: VectorIndex) -> Int? { models.firstIndex { $0.vectors.index === index } }
 }

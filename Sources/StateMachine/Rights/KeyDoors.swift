@@ -20,6 +20,7 @@ extension Command {
     public var isProposedByNodes: Bool {
         switch self {
         case .touch, .collect, .settle, .setVectors, .push, .notePeers, .askTime, .tellTime, .migrateRows: true
+        case .setPassages, .modelStep: true
         case .purge(let purge): purge.countMax != nil
         default: false
         }
@@ -75,6 +76,7 @@ extension ApplyContext {
         case .signer(let signer): return objection(toActingFor: MemorySignature.agent(ofSigner: signer.name))
         case .collect: return everywhere(.write)
         case .push: return everywhere(.sync)
+        case .useModel, .modelStep, .setPassages: return everywhere(.admin)
         case .key, .notePeers, .importRows, .touch, .settle, .askTime, .tellTime, .migrateRows:
             return everywhere(.admin)
         // These ask about each row that they reach.

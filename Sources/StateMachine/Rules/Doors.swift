@@ -45,7 +45,7 @@ extension ApplyContext {
         case .push, .importRows: return nil
         // These reach no memory of a caller's choice.
         case .touch, .collect, .setRegister, .registerAgent, .subscribe, .unsubscribe, .settle, .setVectors, .notePeers,
-            .askTime, .tellTime, .migrateRows, .key, .signer:
+            .askTime, .tellTime, .migrateRows, .key, .signer, .setPassages, .useModel, .modelStep:
             return nil
         }
     }

@@ -15,6 +15,7 @@ public final class MemoryStore: @unchecked Sendable {
     private let migrating: Mutex<Bool>
     private let peers: Watched<PeerStanding>
     private let time: Watched<AgreedTime>
+    private let models: Mutex<ModelStanding>
     private let recent = Mutex(RecentDigests())
     let keys = PublishedKeys()
     /// nil: there is nothing to keep, or no thread to do it.
@@ -41,8 +42,8 @@ public final class MemoryStore: @unchecked Sendable {
     private init(
         directory: StoreDirectory, options: StoreOptions, writer: Writer, installed: InstalledPosition,
         contents: RecallContents, keeper: VectorKeeper?
-    ) throws(StoreError) {
-        let index = try MemoryStore.recallIndex(contents, writer.generation, options: options, keeper: keeper)
+    ) {
+        let index = MemoryStore.recallIndex(contents, keeper: keeper)
         self.keeper = keeper
         self.vectorNote = Mutex(contents.note)
         self.installedPosition = Mutex(installed)
@@ -56,15 +57,18 @@ public final class MemoryStore: @unchecked Sendable {
         self.migrating = Mutex(writer.context.isMigrating)
         self.peers = Watched(writer.context.peerStanding)
         self.time = Watched(writer.context.agreedTime)
+        self.models = Mutex(writer.context.models)
         keys.advance(to: writer.context.keys)
         let applied = writer.context.meta.applied
         recent.withLock { $0.add(.init(index: applied.index, digest: applied.digest)) }
     }
 
     /// Opens the store in `directory`, making it when there is none.
+    /// - Parameter chooseModels: takes the place of `options.vectorModel`.
     /// - Throws: when the directory holds something else, another schema version, or a `CURRENT` that names nothing.
     public static func open(
-        directory path: String, options: StoreOptions, files: any StoreFiles = PosixStoreFiles()
+        directory path: String, options: StoreOptions, files: any StoreFiles = PosixStoreFiles(),
+        chooseModels: ModelChooser? = nil
     ) throws(StoreError) -> MemoryStore {
         let directory = try StoreDirectory(path: path, files: files)
         let number: UInt64
@@ -82,16 +86,13 @@ public final class MemoryStore: @unchecked Sendable {
         try directory.removeStaleIncoming(appliedIndex: writer.context.meta.applied.index)
         let installed = try InstalledPosition.read(
             generationPath: directory.generationPath(number), files: files)
-        let vectors = try vectorPath(generation, options: options)
-        if let vectors { try removeStaleVectors(generation, keeping: vectors) }
-        let contents = try RecallContents(
-            writer.database, model: options.vectorModel,
-            appliedIndex: writer.context.meta.applied.index,
-            path: try vectors.flatMap { (path) throws(StoreError) in try files.exists(path) ? path : nil })
-        let hasKeeper = options.vectorModel != nil && !files.isSingleThreaded
+        var models = options.vectorModel.map { [$0] } ?? []
+        if let chooseModels { models = chooseModels(writer.context.models, try writer.database.storedModels()) }
+        let contents = try recallContents(writer, models: models)
+        let hasKeeper = (chooseModels != nil || !models.isEmpty) && !files.isSingleThreaded
         let keeper = hasKeeper ? VectorKeeper(options: options.vectorKeeper, growth: directory.growth) : nil
         try keeper?.start()
-        return try MemoryStore(
+        return MemoryStore(
             directory: directory, options: options, writer: writer, installed: installed, contents: contents,
             keeper: keeper)
     }
@@ -137,6 +138,9 @@ public final class MemoryStore: @unchecked Sendable {
 
     /// The keys, at least as new as any row that was read before. Any thread.
     public func keyRing() -> KeyRing { keys.ring }
+
+    /// The cluster's embedding model, as of what is applied. Any thread.
+    public func modelStanding() -> ModelStanding { models.withLock { $0 } }
 
     /// Whether stored rows are yet to be brought to that level, step by step (`MigrateRowsCommand`). Any thread.
     public func isMigrating() -> Bool { migrating.withLock { $0 } }
@@ -195,6 +199,8 @@ public final class MemoryStore: @unchecked Sendable {
             for entry in digests { recent.add(entry) }
             if digests.isEmpty, applied.index > 0 { recent.add(.init(index: applied.index, digest: applied.digest)) }
         }
+        let standing = context.models
+        models.withLock { $0 = standing }
         appliedState.withLock { $0 = applied }
         level.withLock { $0 = featureLevel }
         let isMigrating = context.isMigrating
@@ -286,14 +292,5 @@ public final class MemoryStore: @unchecked Sendable {
         installedPosition.withLock { $0 = InstalledPosition(index: index, term: term) }
         noteCommitted(through: index)
         publish(fresh)
-    }
-
-    /// The vectors in memory stay, as far as they are in the snapshot too: making a graph takes long.
-    private func replacedIndex(_ fresh: Writer, appliedBefore: UInt64) throws(StoreError) -> RecallIndex {
-        let kept = index.vectorIndex.map { RecallContents.Kept(index: $0, coveredIndex: appliedBefore) }
-        let contents = try RecallContents(
-            fresh.database, model: options.vectorModel,
-            appliedIndex: fresh.context.meta.applied.index, kept: kept)
-        return try MemoryStore.recallIndex(contents, fresh.generation, options: options, keeper: keeper)
     }
 }

@@ -17,7 +17,10 @@ enum Schema {
     /// Those of feature level 5 lead from 6 to 8 or from 7 to 9.
     static let keysVersion: Int64 = 8
     static let keysAndWordsVersion: Int64 = 9
-    static let version = keysAndWordsVersion
+    /// Those of feature level 6 lead from 8 to 10 or from 9 to 11.
+    static let modelsVersion: Int64 = 10
+    static let modelsAndWordsVersion: Int64 = 11
+    static let version = modelsAndWordsVersion
     /// Bytes. An FTS5 leaf (4050 bytes) fills one page; twice the size measured no faster and writes more per commit.
     static let pageBytes = 4096
 
@@ -103,16 +106,18 @@ struct Meta: Hashable {
     /// Whether the text index has the words of every script.
     var hasWords: Bool {
         schemaVersion >= Schema.wordsVersion && schemaVersion != Schema.rulesVersion
-            && schemaVersion != Schema.keysVersion
+            && schemaVersion != Schema.keysVersion && schemaVersion != Schema.modelsVersion
     }
     /// Whether the rules of feature level 4 are in force.
     var hasRules: Bool { schemaVersion >= Schema.rulesVersion }
     var hasKeys: Bool { schemaVersion >= Schema.keysVersion }
+    var hasModels: Bool { schemaVersion >= Schema.modelsVersion }
     /// Whether apply keeps what somebody was promised where v0.6.3, and the first builds with it, forget it: a life, a
     /// condition, a policy. Earlier entries of a log have to come to the same rows as ever.
     var keepsPromises: Bool { hasChanges }
     /// The level of the commands that can follow.
     var featureLevel: UInt16 {
+        if hasModels { return FeatureLevel.models }
         if hasKeys { return FeatureLevel.keys }
         if hasRules { return FeatureLevel.rules }
         return hasChanges ? FeatureLevel.changes : BaselineSchema.featureLevel(of: schemaVersion)

@@ -29,10 +29,16 @@ extension MemoryStore {
             let missing = try database.integer(
                 "SELECT count(*) FROM memories WHERE row NOT IN (SELECT id FROM memories_fts_docsize)")
             if missing > 0 { found.append("the text index lacks \(missing) rows") }
-            let fresh = try RecallContents(
-                database, model: options.vectorModel, appliedIndex: applied().index)
-            found += index.view().differences(
-                from: RecallView(directory: fresh.state.directory, vectors: fresh.state.vectors))
+            if database.hasModelTables {
+                let left = try database.integer(
+                    "SELECT count(*) FROM passages WHERE row NOT IN (SELECT row FROM memories)")
+                if left > 0 { found.append("\(left) rows of passages belong to no memory") }
+            }
+            let models = index.state.withLock { $0.models.filter { $0.loadedRow == nil }.map(\.model) }
+            let fresh = RecallIndex(
+                try RecallContents(database, models.map { .init(model: $0) }, appliedIndex: applied().index))
+            let tags: [String?] = models.isEmpty ? [nil] : models.map(\.tag)
+            for tag in tags { found += index.view(of: tag).differences(from: fresh.view(of: tag)) }
             return found
         }
     }

@@ -88,7 +88,7 @@ private struct Axes: TextEmbedding {
             #expect(answer["mode"] == "hybrid")
             let memory = answer["memories"]?.arrayValue?.first
             let parts = memory?["explain"]
-            #expect(parts?["cosine"]?.doubleValue == 0.894427, "2 / sqrt 5")
+            #expect(parts?["cosine"]?.doubleValue == 0.894531, "2 / sqrt 5 in 16 bits")
             #expect(parts?["nearness"] == 1.0 && parts?["neighbours"] == 0.0)
             #expect(parts?["text_rank"]?.doubleValue != nil)
             let sum = ["words", "meaning", "neighbours", "standing"].compactMap { parts?[$0]?.doubleValue }.reduce(0, +)
@@ -96,7 +96,7 @@ private struct Axes: TextEmbedding {
             let plain = await Self.send(api, "POST", "/api/v1/recall", #"{"context":"the sea","ranking":"vector"}"#)
                 .json
             #expect(plain["memories"]?.arrayValue?.first?["explain"] == nil)
-            #expect(plain["memories"]?.arrayValue?.first?["score"]?.doubleValue == 0.894)
+            #expect(plain["memories"]?.arrayValue?.first?["score"]?.doubleValue == 0.895)
             #expect(plain["memories"]?.arrayValue?.first?["access_count"] == 0)
         }
     }
@@ -144,7 +144,7 @@ private struct Axes: TextEmbedding {
             await store(["sea sea hill", "hill"])
             let hits = await found("sea")
             #expect(hits.map { $0["content"] } == ["sea sea hill", "sea town"])
-            #expect(hits.first?["explain"]?["cosine"]?.doubleValue == 0.894427, "2 / sqrt 5")
+            #expect(hits.first?["explain"]?["cosine"]?.doubleValue == 0.894531, "2 / sqrt 5 in 16 bits")
             #expect(await found("hill", #","tier":"long""#).isEmpty, "filters count for them too")
             let duplicate = await Self.send(
                 api, "POST", "/api/v1/check_duplicate", #"{"title":"x","content":"hill"}"#
@@ -165,7 +165,8 @@ private struct Axes: TextEmbedding {
         let document = NodeRoutes.document(report)
         #expect(
             document.text
-                == #"{"count":7,"last_refusal":"no room","memories":9,"memory_bytes":4096,"refused":1,"unlinked":2}"#)
+                == #"{"count":7,"last_refusal":"no room","memories":9,"memory_bytes":4096,"passages":7,"#
+                + #""refused":1,"unlinked":2}"#)
     }
 
     @Test func `a model that was named has to be there, one that was not may be absent`() throws {

@@ -44,13 +44,17 @@ enum FreshnessCluster {
     private static let startLimit = Duration.seconds(30)
 
     /// Runs `body` while the nodes serve; they end, whatever becomes of it.
-    static func run(_ body: @escaping @Sendable ([Client.Endpoint]) async throws -> Void) async throws {
+    /// - Parameter files: the other models that each node could load.
+    static func run(
+        files: (UInt64) -> ModelFiles = { _ in ModelFiles() },
+        _ body: @escaping @Sendable ([Client.Endpoint]) async throws -> Void
+    ) async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-freshness-test")
         defer {
             do { try directory.remove() } catch { Issue.record("cannot remove \(directory.path): \(error)") }
         }
         let layout = try ClusterLayout(nodes: nodes, directory: directory.path, clusterID: "freshness", basePort: nil)
-        let servers = try layout.members.map { try server($0, layout) }
+        let servers = try layout.members.map { try server($0, layout, files($0.id)) }
         let stops = servers.map { _ in AsyncStream.makeStream(of: Void.self) }
         try await withThrowingTaskGroup(of: Void.self) { group in
             for (server, stop) in zip(servers, stops) {
@@ -74,16 +78,18 @@ enum FreshnessCluster {
         }
     }
 
-    private static func server(_ member: ClusterLayout.Member, _ layout: ClusterLayout) throws -> NodeServer {
+    private static func server(
+        _ member: ClusterLayout.Member, _ layout: ClusterLayout, _ files: ModelFiles
+    ) throws -> NodeServer {
         let flags = ServeFlags(
             dataDirectory: member.dataDirectory, host: "127.0.0.1", port: member.httpPort, nodeID: member.id,
             clusterName: layout.clusterID, peers: layout.members.map { "\($0.id)=127.0.0.1:\($0.raftPort)" },
             raftPort: member.raftPort)
         var logger = Logger(label: "freshness")
         logger.logLevel = .error
-        return NodeServer(configuration: try ServeConfiguration(flags: flags, founding: nil), logger: logger) { _ in
-            HashedWords()
-        }
+        return NodeServer(
+            configuration: try ServeConfiguration(flags: flags, founding: nil), logger: logger,
+            modelFiles: { _ in files }, openEmbedder: { _ in HashedWords() })
     }
 }
 

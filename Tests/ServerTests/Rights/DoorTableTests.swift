@@ -142,7 +142,7 @@ struct DoorTableTests {
         "notify": "{'target_agent_id':'owner','title':'t','payload':'p'}",
         "push": "{'sender_agent_id':'p','memories':[],'deletions':['m1']}",
         "keys": KeyedNode.body("new", "read:**"), "access": "{'required':true}", "members": "{'address':'127.0.0.1:1'}",
-        "mcp": "{'jsonrpc':'2.0','id':1,'method':'ping'}",
+        "model": "{'name':'e5-small-v2','force':true}", "mcp": "{'jsonrpc':'2.0','id':1,'method':'ping'}",
     ]
 
     private static let arguments: [String: String] = [

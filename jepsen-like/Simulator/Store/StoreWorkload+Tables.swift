@@ -12,7 +12,7 @@ extension StoreWorkload {
     private static let relations = ["related_to", "supersedes", "contradicts", "derived_from"]
 
     mutating func tableCommand() -> Command {
-        switch random.next(below: 38) {
+        switch random.next(below: 43) {
         case 0..<5: return .governed(governed())
         case 5..<7:
             return .decide(
@@ -51,6 +51,7 @@ extension StoreWorkload {
         case 32: return .migrateRows(MigrateRowsCommand(countMax: 5))
         case 33: return .moveIn(moveIn())
         case 34..<37: return keyCommand()
+        case 37..<42: return modelCommand()
         default:
             let results = (0..<3).map { place in
                 SettleCommand.Result(
@@ -120,8 +121,27 @@ extension StoreWorkload {
         return SetVectorsCommand(model: Self.model.tag, items: items)
     }
 
-    private mutating func vector() -> [UInt8] {
-        VectorBytes.bytes((0..<Self.model.dimension).map { _ in Float(random.next(below: 2_001)) / 1_000 - 1 })
+    /// Mostly about the model that the stores keep in memory, so that their indexes are checked against it.
+    private mutating func modelCommand() -> Command {
+        let tag = random.next(below: 3) == 0 ? "other" : Self.model.tag
+        switch random.next(below: 12) {
+        case 0: return .useModel(UseModelCommand(model: tag))
+        case 1: return .modelStep(.finish(model: tag))
+        case 2: return .modelStep(.tell(node: UInt64(1 + random.next(below: 3)), .init(files: [tag], loaded: [tag])))
+        case 3, 4: return .modelStep(.drop(model: tag, rows: (0..<20).map { _ in Int64(random.next(below: 60)) }))
+        default:
+            let items = lateVectors().items.map { item in
+                let vectors = (0...random.next(below: 3)).map { _ in floats() }
+                return SetPassagesCommand.Item(id: item.id, text: item.entry.text, vectors: vectors)
+            }
+            return .setPassages(SetPassagesCommand(model: tag, items: items))
+        }
+    }
+
+    private mutating func vector() -> [UInt8] { VectorBytes.bytes(floats()) }
+
+    private mutating func floats() -> [Float] {
+        (0..<Self.model.dimension).map { _ in Float(random.next(below: 2_001)) / 1_000 - 1 }
     }
 
     private mutating func governed() -> GovernedCommand {

@@ -77,8 +77,8 @@ extension ApplyContext {
             """)
         try database.execute("DROP TABLE memories_former")
         try database.execute("ALTER TABLE memories_next RENAME TO memories_fts")
-        let withoutKeys = meta.hasRules ? Schema.rulesAndWordsVersion : Schema.wordsVersion
-        try setSchemaVersion(meta.hasKeys ? Schema.keysAndWordsVersion : withoutKeys)
+        // Each schema without the index of words is followed by the same one with it.
+        try setSchemaVersion(meta.schemaVersion + 1)
         try findTextIndexes()
     }
 

@@ -1,4 +1,6 @@
 /// This command gives rows that have no vector of this model, or one of another text, the one they need.
+///
+/// From feature level 6 on, nodes propose `SetPassagesCommand` instead.
 public struct SetVectorsCommand: CommandDefinition {
     static let number: UInt8 = 35
     static let featureLevel = FeatureLevel.baseline
@@ -42,13 +44,11 @@ public struct SetVectorsCommand: CommandDefinition {
 
 extension ApplyContext {
     func setVectors(_ command: SetVectorsCommand) throws(StoreError) -> Outcome {
+        guard models.takesVectors(of: command.model) else { return .counted(0) }
         var count = 0
         for item in command.items {
-            // Deleted since, or holds another text by now: somebody will have seen that too.
-            guard let row = try memory(id: item.id),
-                TextDigest(title: row.memory.title, content: row.memory.content) == item.entry.text
-            else { continue }
-            try setVector(row.row, StoredVector(model: command.model, bytes: item.entry.vector))
+            guard let row = try row(id: item.id, holding: item.entry.text) else { continue }
+            try setVector(row, StoredVectors(model: command.model, bytes: item.entry.vector))
             count += 1
         }
         return .counted(count)

@@ -1,0 +1,75 @@
+/// Makes a running node follow the cluster's embedding model, and tells the cluster which models the node has.
+///
+/// It runs on every node. A node without any model says nothing, so it adds no entry to the log.
+import Dispatch
+import Logging
+import Raft
+import Service
+import StateMachine
+
+struct ModelKeeper: Sendable {
+    private static let pause = Duration.milliseconds(200)
+    /// Between two portions of stored vectors apply has its turn.
+    private static let loadPause = Duration.milliseconds(1)
+
+    let nodeID: UInt64
+    let service: MemoryCluster
+    let store: MemoryStore
+    let models: NodeModels
+    let clock: any Clock
+    let logger: Logger
+    /// Loading waits for the disk and for apply, which the threads of tasks must not.
+    private let queue = DispatchQueue(label: "mneme-models")
+
+    /// Until the task is cancelled.
+    func run() async {
+        await withTaskGroup(of: Void.self) { group in
+            if !models.isOff { group.addTask { await self.follow() } }
+            group.addTask { await self.tell() }
+        }
+    }
+
+    private func follow() async {
+        var kept: [VectorModel]?
+        var answering = models.answering(in: store)?.model.tag
+        while !Task.isCancelled {
+            do {
+                let wanted = try await blocking { models.load(for: store.modelStanding()) }
+                if wanted.map(\.model) != kept {
+                    try await blocking { try store.keepVectors(of: wanted.map(\.model)) }
+                    try await models.release(allBut: wanted)
+                    kept = wanted.map(\.model)
+                }
+                while try await blocking({ try store.loadVectors() }) { try await Task.sleep(for: Self.loadPause) }
+            } catch {
+                if !Task.isCancelled { logger.warning("the embedding model was not changed yet: \(error)") }
+            }
+            let before = exchange(&answering, with: models.answering(in: store)?.model.tag)
+            if answering != before { logger.notice("recall now goes by \(answering ?? "words alone")") }
+            do { try await Task.sleep(for: Self.pause) } catch { return }
+        }
+    }
+
+    private func tell() async {
+        while !Task.isCancelled {
+            do { try await Task.sleep(for: Self.pause) } catch { return }
+            guard service.featureLevel() >= FeatureLevel.models else { continue }
+            let account = models.account(in: store)
+            guard account != store.modelStanding().nodes[nodeID] ?? ModelStanding.Node() else { continue }
+            let command = Command.modelStep(.tell(node: nodeID, account))
+            do throws(ServiceError) {
+                _ = try await service.submit(
+                    CommandEnvelope(timeNanoseconds: clock.wallNanoseconds(), command: command),
+                    timeoutMilliseconds: 5_000)
+            } catch {
+                logger.debug("this node's models are told later: \(error)")
+            }
+        }
+    }
+
+    private func blocking<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value) async throws -> Value {
+        try await withCheckedThrowingContinuation { continuation in
+            queue.async { continuation.resume(with: Result { try body() }) }
+        }
+    }
+}

@@ -1,0 +1,89 @@
+/// What nodes propose by themselves to carry a change of the embedding model through.
+///
+/// Each step names its model, so one that a former leader proposed does no harm after the choice has changed.
+public enum ModelStepCommand: CommandDefinition {
+    static let number: UInt8 = 71
+    static let featureLevel = FeatureLevel.models
+    /// Tags in each list of a node.
+    public static let tagsMax = 32
+    /// Rows of one `drop`.
+    public static let rowsMax = 512
+    /// Nodes whose word is kept. Ids are never reused, so the lowest give way.
+    static let nodesMax = 256
+
+    /// A node says which models it has.
+    case tell(node: UInt64, ModelStanding.Node)
+    /// The next model becomes the current one.
+    case finish(model: String)
+    /// These rows lose their vectors of a model, unless the cluster has chosen it.
+    case drop(model: String, rows: [Int64])
+
+    func write(to writer: inout ByteWriter) {
+        switch self {
+        case .tell(let node, let models):
+            writer.byte(1)
+            writer.varint(node)
+            writer.texts(models.files)
+            writer.texts(models.loaded)
+        case .finish(let model):
+            writer.byte(2)
+            writer.text(model)
+        case .drop(let model, let rows):
+            writer.byte(3)
+            writer.text(model)
+            writer.varint(UInt64(rows.count))
+            for row in rows { writer.signed(row) }
+        }
+    }
+
+    init(from reader: inout ByteReader) throws(CodecError) {
+        switch try reader.byte("model step") {
+        case 1:
+            let node = try reader.varint("node")
+            let files = try reader.texts("files", countMax: Self.tagsMax, bytesMax: CommandLimits.modelBytesMax)
+            let loaded = try reader.texts("loaded", countMax: Self.tagsMax, bytesMax: CommandLimits.modelBytesMax)
+            self = .tell(node: node, ModelStanding.Node(files: files, loaded: loaded))
+        case 2: self = .finish(model: try reader.modelTag())
+        case 3:
+            let model = try reader.modelTag()
+            var rows: [Int64] = []
+            for _ in 0..<(try reader.length("rows", max: Self.rowsMax)) { rows.append(try reader.signed("row")) }
+            self = .drop(model: model, rows: rows)
+        case let unknown: throw reader.failure("model step: \(unknown) is unknown")
+        }
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
+        switch self {
+        case .tell(let node, let models):
+            try context.note(models, of: node)
+            return .counted(1)
+        case .finish(let model):
+            guard context.models.next?.hasSameBytes(as: model) == true else { return .counted(0) }
+            (context.models.current, context.models.next) = (model, nil)
+            try context.writeModelChoice()
+            return .counted(1)
+        case .drop(let model, let rows):
+            guard !context.models.isChosen(model) else { return .counted(0) }
+            var count = 0
+            for row in rows where try context.removeVectors(row, of: model) { count += 1 }
+            context.models.droppedIndex = context.index
+            try context.writeModelChoice()
+            return .counted(count)
+        }
+    }
+}
+
+extension ApplyContext {
+    fileprivate func note(_ told: ModelStanding.Node, of node: UInt64) throws(StoreError) {
+        if models.nodes[node] == nil, models.nodes.count >= ModelStepCommand.nodesMax,
+            let lowest = models.nodes.keys.min()
+        {
+            try remove(.nodeModels, key: [.integer(Int64(bitPattern: lowest))])
+            models.nodes[lowest] = nil
+        }
+        let lists = [told.files, told.loaded].map { Value.text(TagsText.encode($0)) }
+        try put(.nodeModels, [.integer(Int64(bitPattern: node))] + lists)
+        models.nodes[node] = told
+    }
+}

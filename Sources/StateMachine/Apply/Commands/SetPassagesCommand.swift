@@ -1,0 +1,68 @@
+/// This command gives memories the vectors of their passages. Those of other models stay beside them.
+public struct SetPassagesCommand: CommandDefinition {
+    static let number: UInt8 = 69
+    static let featureLevel = FeatureLevel.models
+
+    public struct Item: CommandBody {
+        /// This is the id of the memory.
+        var id: String
+        /// The whole text that the vectors were made from.
+        var text: TextDigest
+        var count: Int
+        /// `count` vectors of 16-bit floats, one after the other.
+        var vectors: [UInt8]
+
+        /// - Parameter vectors: of equal length, one for each of `Passages.embeddedTexts`.
+        public init(id: String, text: TextDigest, vectors: [[Float]]) {
+            self.id = id
+            self.text = text
+            count = vectors.count
+            self.vectors = vectors.flatMap(VectorBytes.halfBytes)
+        }
+
+        func write(to writer: inout ByteWriter) {
+            writer.text(id)
+            writer.blob(text.bytes)
+            writer.varint(UInt64(count))
+            writer.blob(vectors)
+        }
+
+        init(from reader: inout ByteReader) throws(CodecError) {
+            id = try reader.text("id")
+            text = try TextDigest(from: &reader)
+            count = try reader.length("passages", max: Passages.vectorsMax)
+            vectors = try reader.blob("vectors", max: count * CommandLimits.vectorBytesMax / 2)
+            guard !vectors.isEmpty, vectors.count.isMultiple(of: 2 * count) else {
+                throw reader.failure("vectors: \(vectors.count) bytes are not \(count) vectors of 16-bit floats")
+            }
+        }
+    }
+
+    public var model: String
+    public var items: [Item]
+    public init(model: String, items: [Item]) {
+        self.model = model
+        self.items = items
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.text(model)
+        writer.bodies(items)
+    }
+
+    init(from reader: inout ByteReader) throws(CodecError) {
+        model = try reader.modelTag()
+        items = try reader.bodies("items", countMax: CommandLimits.vectorsMax, as: Item.self)
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
+        guard context.models.takesVectors(of: model) else { return .counted(0) }
+        var count = 0
+        for item in items {
+            guard let row = try context.row(id: item.id, holding: item.text) else { continue }
+            try context.setPassages(row, model: model, item)
+            count += 1
+        }
+        return .counted(count)
+    }
+}

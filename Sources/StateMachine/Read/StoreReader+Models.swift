@@ -1,0 +1,83 @@
+/// What the leader needs to know of stored vectors: which memories lack passages, and whose vectors nobody uses.
+///
+/// The table `vectors` has no index by model, and reading all of it takes long. Each query here reads a bounded part.
+
+extension StoreReader {
+    /// The long ones of the memories with row numbers in a range.
+    /// - Returns: nil when no memory from there on has a vector in the table `vectors`. Only those can lack passages.
+    public func longRows(in range: Range<Int64>) throws(StoreError) -> [Int64]? {
+        let any = try database.statement("SELECT row FROM vectors WHERE row >= ?1 LIMIT 1")
+        guard try !rows(any, [.integer(range.lowerBound)]).isEmpty else { return nil }
+        return try rows(
+            database.statement(
+                "SELECT row FROM memories WHERE row >= ?1 AND row < ?2 AND length(CAST(content AS BLOB)) > ?3"),
+            [.integer(range.lowerBound), .integer(range.upperBound), .integer(Int64(Passages.shortBytesMax))])
+    }
+
+    /// The next step that drops vectors of a model other than these; nil when none is left.
+    public func dropStep(keeping kept: Set<String>) throws(StoreError) -> ModelStepCommand? {
+        let limit = Int64(ModelStepCommand.rowsMax)
+        if let model = try database.passageModels().first(where: { !kept.contains($0) }) {
+            let some = try database.statement("SELECT row FROM passages WHERE model = ?1 ORDER BY row LIMIT ?2")
+            return .drop(model: model, rows: try rows(some, [.text(model), .integer(limit)]))
+        }
+        // A leader with another model went through all rows, so what it replaced, or left over, lies at one end.
+        for end in ["ASC", "DESC"] {
+            let found = try database.vectorModels(fromEnd: end, limit: ModelStepCommand.rowsMax)
+            guard let model = found.first(where: { !kept.contains($0.model) })?.model else { continue }
+            return .drop(model: model, rows: found.filter { $0.model == model }.map(\.row))
+        }
+        return nil
+    }
+}
+
+extension Database {
+    /// The models that the store has vectors of. Of the table `vectors` only the newest counts.
+    func storedModels() throws(StoreError) -> [String] {
+        try passageModels() + vectorModels(fromEnd: "DESC", limit: 1).map(\.model)
+    }
+
+    fileprivate func passageModels() throws(StoreError) -> [String] {
+        guard hasModelTables else { return [] }
+        let next = try statement("SELECT model FROM passages WHERE model > ?1 ORDER BY model LIMIT 1")
+        defer { next.reset() }
+        var models: [String] = []
+        while true {
+            try next.bind(1, models.last ?? "")
+            guard try next.step() else { return models }
+            models.append(next.text(0))
+            next.reset()
+        }
+    }
+
+    fileprivate func vectorModels(fromEnd end: String, limit: Int) throws(StoreError) -> [(row: Int64, model: String)] {
+        let some = try statement("SELECT row, model FROM vectors ORDER BY changed_index \(end) LIMIT ?1")
+        defer { some.reset() }
+        try some.bind(1, Value.count(limit))
+        var found: [(row: Int64, model: String)] = []
+        while try some.step() { found.append((some.int64(0), some.text(1))) }
+        return found
+    }
+
+    /// Calls `body` with the vectors of each row in the range that has some of the model, from either table.
+    func eachVectors(
+        of model: String, in rows: ClosedRange<Int64>, _ body: (Int64, [[Float]]) -> Void
+    )
+        throws(StoreError)
+    {
+        let condition = "WHERE model = ?1 AND row >= ?2 AND row <= ?3 ORDER BY row"
+        let values: [Value] = [.text(model), .integer(rows.lowerBound), .integer(rows.upperBound)]
+        let single = try statement("SELECT row, vector FROM vectors \(condition)")
+        defer { single.reset() }
+        try single.bind(values)
+        while try single.step() { body(single.int64(0), [single.withBytes(1) { VectorBytes.floats($0) }]) }
+        guard hasModelTables else { return }
+        let several = try statement("SELECT row, count, vectors FROM passages \(condition)")
+        defer { several.reset() }
+        try several.bind(values)
+        while try several.step() {
+            let count = Int(min(several.int64(1), Int64(Passages.vectorsMax)))
+            body(several.int64(0), several.withBytes(2) { VectorBytes.vectors(ofHalves: $0, count: count) })
+        }
+    }
+}

@@ -1,0 +1,44 @@
+/// The replicated tables of feature level 6, and the step that makes them.
+///
+/// The step moves no row. What the table `vectors` holds stays there and counts as the first passage of its memory.
+extension Table {
+    /// The vectors of one model for one memory: `count` of them, of 16-bit floats, one after the other.
+    static let passages = Table(30, "passages", key: ["row", "model"], ["changed_index", "count", "vectors"])
+    /// At most one row: what `ModelStanding` has beside its nodes.
+    static let modelChoice = Table(31, "model_choice", key: ["one"], ["current", "next", "dropped_index"])
+    /// Both lists are JSON arrays of tags.
+    static let nodeModels = Table(32, "node_models", key: ["node"], ["files", "loaded"])
+
+    static let ofModels = [passages, modelChoice, nodeModels]
+
+    static let modelDefinitions = [
+        """
+        CREATE TABLE passages (
+            row INTEGER NOT NULL, model TEXT NOT NULL, changed_index INTEGER NOT NULL, count INTEGER NOT NULL,
+            vectors BLOB NOT NULL, PRIMARY KEY (row, model))
+        """,
+        // A start learns from this what has changed, without reading the floats.
+        "CREATE INDEX passages_model ON passages (model, row, changed_index)",
+        """
+        CREATE TABLE model_choice (
+            one INTEGER PRIMARY KEY CHECK (one = 1), current TEXT, next TEXT, dropped_index INTEGER NOT NULL)
+        """,
+        "CREATE TABLE node_models (node INTEGER PRIMARY KEY, files TEXT NOT NULL, loaded TEXT NOT NULL)",
+    ]
+}
+
+extension ApplyContext {
+    func addModelTables() throws(StoreError) {
+        for definition in Table.modelDefinitions { try database.execute(definition) }
+        try setSchemaVersion(meta.hasWords ? Schema.modelsAndWordsVersion : Schema.modelsVersion)
+    }
+
+    func writeModelChoice() throws(StoreError) {
+        let dropped = Value.integer(Int64(bitPattern: models.droppedIndex))
+        try put(.modelChoice, [.integer(1), .optional(models.current), .optional(models.next), dropped])
+    }
+}
+
+extension Database {
+    var hasModelTables: Bool { schemaVersion >= Schema.modelsVersion }
+}
