@@ -16,7 +16,9 @@ struct QuorumGate: Sendable {
         // v0.6.3 waits for the first peer all the same, and for the whole deadline when it hangs.
         guard needed > 1 else { return QuorumStanding(got: 1, needed: needed) }
         let addresses = options.peers.map(\.text)
-        let newest = watch.current.lastChange
+        // A write of a cluster's first moments comes before there is a stream, and reaches a peer with its copy. Zero is
+        // where a peer stands that has taken nothing, so it must not be enough.
+        let newest = max(1, watch.current.lastChange)
         // Everything the entry did; what came later only if it did nothing, as for a repeated request.
         let end = min(newest, Change.number(index: index + 1) - 1)
         let begin = min(newest, Change.number(index: index))
