@@ -70,7 +70,8 @@ class Looking(Visit):
 
     @classmethod
     def setUpClass(cls):
-        cls.node = cls.enterClassContext(Node())
+        # Scores are compared, and on a busy machine the reranker's usual budget would make them differ.
+        cls.node = cls.enterClassContext(Node("--rerank-budget-ms", "10000"))
         sample.fill(cls.node)
         until("all vectors", lambda: (vectors := cls.node.status()["vectors"]) is None
               or vectors["count"] == vectors["memories"])
