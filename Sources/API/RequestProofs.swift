@@ -21,7 +21,11 @@ extension Proofs {
 
     /// A key that was pasted, or read from a file, often has a blank or a line break around it.
     private mutating func add(_ secret: String?) {
-        if let secret = secret.map(WrittenText.trimmed), !secret.isEmpty { secrets.append(secret) }
+        guard let secret, let first = secret.utf8.first, let last = secret.utf8.last else { return }
+        // Every request with a key comes by here, and asking Unicode what is a blank costs as much as hashing the key.
+        let visible: ClosedRange<UInt8> = 0x21...0x7E
+        let trimmed = visible.contains(first) && visible.contains(last) ? secret : WrittenText.trimmed(secret)
+        if !trimmed.isEmpty { secrets.append(trimmed) }
     }
 }
 

@@ -92,17 +92,15 @@ public final class TLSHandler: ChannelDuplexHandler {
             guard self.phase == .handshaking else { return }
             self.drop(context, .handshakeTimeout(milliseconds: limit.nanoseconds / 1_000_000))
         }
-        var nothing = ByteBuffer()
-        shakeHands(context, &nothing)
+        shakeHands(context)
         // Whoever reads above may want nothing yet; the handshake does.
         if phase == .handshaking { context.read() }
     }
 
-    private func shakeHands(_ context: ChannelHandlerContext, _ received: inout ByteBuffer) {
+    private func shakeHands(_ context: ChannelHandlerContext) {
         while phase == .handshaking, let session {
             switch session.handshake() {
-            case .needsBytes:
-                guard session.feed(&received) else { return sendOutput(of: session, context) }
+            case .needsBytes: return sendOutput(of: session, context)
             case .done:
                 phase = .open
                 deadline?.cancel()
@@ -129,26 +127,21 @@ public final class TLSHandler: ChannelDuplexHandler {
     // MARK: Reading
 
     public func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        var received = unwrapInboundIn(data)
-        shakeHands(context, &received)
-        if phase == .open, !inputEnded { deliver(context, &received) }
+        // What nobody is going to read must not pile up.
+        guard phase == .handshaking || (phase == .open && !inputEnded), let session else { return }
+        let received = Self.unwrapInboundIn(data)
+        session.feed(received)
+        if phase == .handshaking { shakeHands(context) }
+        if phase == .open, !inputEnded { deliver(from: session, context, expectedBytes: received.readableBytes) }
     }
 
-    private func deliver(_ context: ChannelHandlerContext, _ received: inout ByteBuffer) {
-        guard let session else { return }
+    private func deliver(from session: TLSSession, _ context: ChannelHandlerContext, expectedBytes: Int) {
         // Decrypted bytes are fewer than encrypted ones, but some may have come earlier.
-        var plain = context.channel.allocator.buffer(capacity: max(512, received.readableBytes))
-        var step = session.read(into: &plain)
-        // Until it wants more than there is: no event would tell of what is left inside.
-        reading: while true {
-            switch step {
-            case .done: break
-            case .needsBytes: guard session.feed(&received) else { break reading }
-            case .ended, .failed: break reading
-            }
-            step = session.read(into: &plain)
-        }
-        if plain.readableBytes > 0 { context.fireChannelRead(wrapInboundOut(plain)) }
+        var plain = ByteBufferAllocator().buffer(capacity: max(512, expectedBytes))
+        var step = TLSSession.Step.done
+        // Until nothing is left inside: no event would tell of that.
+        while case .done = step, session.hasInput { step = session.read(into: &plain) }
+        if plain.readableBytes > 0 { context.fireChannelRead(Self.wrapInboundOut(plain)) }
         guard phase == .open else { return }
         switch step {
         case .failed(let error): return fail(context, error)
@@ -172,7 +165,7 @@ public final class TLSHandler: ChannelDuplexHandler {
         } else if outputEnded || wantsEndOfOutput {
             promise?.fail(ChannelError.outputClosed)
         } else {
-            writes.append(.init(bytes: unwrapOutboundIn(data), promise: promise))
+            writes.append(.init(bytes: Self.unwrapOutboundIn(data), promise: promise))
         }
     }
 
@@ -184,37 +177,29 @@ public final class TLSHandler: ChannelDuplexHandler {
     /// Passes on all that was flushed.
     private func encrypt(_ context: ChannelHandlerContext) {
         // Whoever hears that something was written may write more before this is done: the loop below finds it.
-        guard phase == .open, !isEncrypting, let session else { return }
+        guard writes.hasFlushed, phase == .open, !isEncrypting, let session else { return }
         isEncrypting = true
         defer { isEncrypting = false }
-        var portion = ByteBuffer()
         var promises: [EventLoopPromise<Void>] = []
-        while phase == .open {
-            let next = writes.next()
+        while phase == .open, var write = writes.next() {
             var failure: TLSError?
             var isBlocked = false
-            if var write = next {
-                // OpenSSL must not be asked to encrypt nothing.
-                let step = write.bytes.readableBytes > 0 ? session.write(&write.bytes) : .done
-                session.takeOutput(into: &portion)
-                switch step {
-                case .done: break
-                case .needsBytes: isBlocked = true
-                case .ended: failure = .truncated
-                case .failed(let error): failure = error
-                }
-                if isBlocked || failure != nil || write.bytes.readableBytes > 0 {
-                    writes.bringBack(write)
-                } else if let promise = write.promise {
-                    promises.append(promise)
-                }
+            // OpenSSL must not be asked to encrypt nothing.
+            switch write.bytes.readableBytes > 0 ? session.write(&write.bytes) : .done {
+            case .done: break
+            case .needsBytes: isBlocked = true
+            case .ended: failure = .truncated
+            case .failed(let error): failure = error
             }
-            if next == nil || isBlocked || failure != nil || portion.readableBytes >= Self.portionBytes {
-                if portion.readableBytes == 0, promises.isEmpty, failure == nil { return }
-                let promise = context.eventLoop.combined(promises)
-                promises = []
-                context.writeAndFlush(wrapOutboundOut(portion), promise: promise)
-                portion = ByteBuffer()
+            let isStuck = isBlocked || failure != nil
+            if isStuck || write.bytes.readableBytes > 0 {
+                writes.bringBack(write)
+            } else if let promise = write.promise {
+                promises.append(promise)
+            }
+            if isStuck || !writes.hasFlushed || session.outputBytes >= Self.portionBytes {
+                let promise = promises.isEmpty ? nil : context.eventLoop.combined(exchange(&promises, with: []))
+                context.writeAndFlush(Self.wrapOutboundOut(session.takeOutput() ?? ByteBuffer()), promise: promise)
             }
             if let failure { return fail(context, failure) }
             if isBlocked { return }
@@ -223,9 +208,7 @@ public final class TLSHandler: ChannelDuplexHandler {
 
     /// What OpenSSL has to say by itself: the handshake, answers to new keys.
     private func sendOutput(of session: TLSSession, _ context: ChannelHandlerContext) {
-        var bytes = ByteBuffer()
-        session.takeOutput(into: &bytes)
-        if bytes.readableBytes > 0 { context.writeAndFlush(wrapOutboundOut(bytes), promise: nil) }
+        if let bytes = session.takeOutput() { context.writeAndFlush(Self.wrapOutboundOut(bytes), promise: nil) }
     }
 
     // MARK: Ending
@@ -270,8 +253,7 @@ public final class TLSHandler: ChannelDuplexHandler {
         outputEnded = true
         for promise in writes.abandon() { promise.fail(ChannelError.outputClosed) }
         session.end()
-        var bytes = ByteBuffer()
-        session.takeOutput(into: &bytes)
+        let bytes = session.takeOutput() ?? ByteBuffer()
         context.writeAndFlush(wrapOutboundOut(bytes)).assumeIsolated().whenComplete { result in
             switch result {
             case .failure(let error): promise.fail(error)
@@ -308,8 +290,7 @@ public final class TLSHandler: ChannelDuplexHandler {
             session?.end()
         }
         guard phase == .leaving else { return }
-        var bytes = ByteBuffer()
-        session?.takeOutput(into: &bytes)
+        let bytes = session?.takeOutput() ?? ByteBuffer()
         deadline = context.eventLoop.assumeIsolated().scheduleTask(in: Self.closingTimeout) { self.hangUp(context) }
         context.writeAndFlush(wrapOutboundOut(bytes)).assumeIsolated().whenComplete { _ in
             guard self.phase == .leaving else { return }

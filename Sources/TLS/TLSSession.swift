@@ -15,16 +15,13 @@ final class TLSSession {
         case failed(TLSError)
     }
 
-    /// Data goes to OpenSSL in pieces of this size, so that its buffers, which never shrink, stay small.
-    private static let pieceBytes = 4 << 10
     /// What fits into one record.
     private static let recordBytes = 16 << 10
 
     /// The newest context by which the peer was judged.
     private var context: TLSContext
     private let pointer: OpaquePointer
-    private let input: OpaquePointer
-    private let output: OpaquePointer
+    private let passage: UnsafeMutablePointer<Passage>
     /// Whom this client wants to speak to; nil on a server and between nodes.
     private let host: String?
     /// The certificate that a client or another node showed.
@@ -38,17 +35,18 @@ final class TLSSession {
     init(_ context: TLSContext, host: String?, dialsNode: Bool = false) throws(TLSError) {
         ERR_clear_error()
         guard let pointer = SSL_new(context.pointer) else { throw .failed(OpenSSLErrors.take()) }
-        guard let input = BIO_new(BIO_s_mem()), let output = BIO_new(BIO_s_mem()) else {
+        guard let stream = Passage.makeStream() else {
             SSL_free(pointer)
             throw .failed(OpenSSLErrors.take())
         }
         self.context = context
         self.host = host
         self.pointer = pointer
-        self.input = input
-        self.output = output
-        // The connection frees both with itself.
-        SSL_set_bio(pointer, input, output)
+        passage = .allocate(capacity: 1)
+        passage.initialize(to: Passage())
+        BIO_set_data(stream, passage)
+        // The connection frees the stream with itself.
+        SSL_set_bio(pointer, stream, stream)
         // The head and the body of a record are then fetched in one step.
         SSL_set_read_ahead(pointer, 1)
         // Read by `admits` during calls of this object only, and never longer than it lives.
@@ -63,25 +61,28 @@ final class TLSSession {
         }
     }
 
-    deinit { SSL_free(pointer) }
+    deinit {
+        SSL_free(pointer)
+        passage.deinitialize(count: 1)
+        passage.deallocate()
+    }
 
     /// "TLSv1.2" or "TLSv1.3", once the handshake is done.
     var version: String { String(cString: SSL_get_version(pointer)) }
 
-    /// Moves a piece of what the peer sent to OpenSSL.
-    /// - Returns: false when there was none.
-    func feed(_ bytes: inout ByteBuffer) -> Bool {
-        guard bytes.readableBytes > 0 else { return false }
+    /// Takes what the peer sent, for the next handshake step or read.
+    func feed(_ bytes: ByteBuffer) {
+        guard bytes.readableBytes > 0 else { return }
         if !hasHeard, let first = bytes.getInteger(at: bytes.readerIndex, as: UInt8.self) {
             hasHeard = true
             // A handshake, or an alert instead of one.
             hasHeardTLS = first == 0x16 || first == 0x15
         }
-        bytes.readWithUnsafeReadableBytes { piece in
-            Int(BIO_write(input, piece.baseAddress, Int32(min(piece.count, Self.pieceBytes))))
-        }
-        return true
+        Passage.append(bytes, to: &passage.pointee.received)
     }
+
+    /// Whether a read may find something. One that finds nothing costs OpenSSL a buffer.
+    var hasInput: Bool { passage.pointee.received != nil || SSL_has_pending(pointer) == 1 }
 
     func handshake() -> Step {
         ERR_clear_error()
@@ -90,8 +91,6 @@ final class TLSSession {
 
     /// Adds what can be decrypted to `plain`, at most one record.
     func read(into plain: inout ByteBuffer) -> Step {
-        // A read that finds nothing costs OpenSSL a buffer, and two of three would be such.
-        guard SSL_has_pending(pointer) == 1 || BIO_ctrl_pending(input) > 0 else { return .needsBytes }
         Self.clearErrors()
         var result: Int32 = 0
         plain.writeWithUnsafeMutableBytes(minimumWritableBytes: 1) { space in
@@ -119,14 +118,11 @@ final class TLSSession {
         if SSL_shutdown(pointer) < 0 { ERR_clear_error() }
     }
 
-    /// Adds what has to be sent to `bytes`. Also after a failure, when it is the alert that says why.
-    func takeOutput(into bytes: inout ByteBuffer) {
-        let pending = BIO_ctrl_pending(output)
-        guard pending > 0 else { return }
-        bytes.writeWithUnsafeMutableBytes(minimumWritableBytes: pending) { space in
-            max(0, Int(BIO_read(output, space.baseAddress, Int32(pending))))
-        }
-    }
+    /// How much waits to be sent.
+    var outputBytes: Int { passage.pointee.unsent?.readableBytes ?? 0 }
+
+    /// What has to be sent. Also after a failure, when it is the alert that says why.
+    func takeOutput() -> ByteBuffer? { passage.pointee.unsent.take() }
 
     /// Clearing walks every slot of the queue, also of an empty one.
     private static func clearErrors() { if ERR_peek_error() != 0 { ERR_clear_error() } }

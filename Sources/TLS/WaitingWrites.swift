@@ -18,6 +18,8 @@ struct WaitingWrites {
     /// Marks all queued writes as flushed.
     mutating func flush() { queue.mark() }
 
+    var hasFlushed: Bool { queue.hasMark || interrupted != nil }
+
     /// Removes and returns the next flushed write.
     mutating func next() -> Write? {
         if let write = interrupted {

@@ -1,0 +1,63 @@
+/// The encrypted bytes on their way between a channel and OpenSSL.
+///
+/// OpenSSL reads from the channel's own buffer and writes into the one that the channel will send. Its memory streams
+/// would copy every byte once more and have to be asked what they hold.
+import COpenSSL
+import NIOCore
+
+struct Passage {
+    /// nil instead of empty, so that the channel can use its buffer again.
+    var received: ByteBuffer?
+    var unsent: ByteBuffer?
+
+    /// A stream (BIO) whose data the caller sets to a `Passage` that outlives it; nil when memory is short.
+    static func makeStream() -> OpaquePointer? {
+        guard let method, let stream = BIO_new(method) else { return nil }
+        BIO_set_init(stream, 1)
+        return stream
+    }
+
+    static func append(_ bytes: ByteBuffer, to buffer: inout ByteBuffer?) {
+        if buffer == nil { buffer = bytes } else { buffer?.writeImmutableBuffer(bytes) }
+    }
+
+    /// Made once and never changed or freed, so that every thread may use it.
+    nonisolated(unsafe) private static let method: OpaquePointer? = {
+        guard let method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "mneme") else { return nil }
+        BIO_meth_set_read(method) { Passage.read($0, into: $1, count: Int($2)) }
+        BIO_meth_set_write(method) { Passage.write($0, from: $1, count: Int($2)) }
+        // Nothing is held back, so a flush has always succeeded. Zero says of any other control that it is not known.
+        BIO_meth_set_ctrl(method) { _, command, _, _ in command == BIO_CTRL_FLUSH ? 1 : 0 }
+        return method
+    }()
+
+    private static func read(_ stream: OpaquePointer?, into space: UnsafeMutablePointer<CChar>?, count: Int) -> Int32 {
+        BIO_clear_flags(stream, BIO_FLAGS_READ | BIO_FLAGS_SHOULD_RETRY)
+        guard let space, count > 0, let passage = BIO_get_data(stream)?.assumingMemoryBound(to: Passage.self) else {
+            return 0
+        }
+        guard var bytes = passage.pointee.received.take() else {
+            // Zero would mean that the peer has hung up.
+            BIO_set_flags(stream, BIO_FLAGS_READ | BIO_FLAGS_SHOULD_RETRY)
+            return -1
+        }
+        let taken = min(count, bytes.readableBytes)
+        bytes.readWithUnsafeReadableBytes { source in
+            UnsafeMutableRawBufferPointer(start: space, count: taken)
+                .copyMemory(from: UnsafeRawBufferPointer(rebasing: source[..<taken]))
+            return taken
+        }
+        if bytes.readableBytes > 0 { passage.pointee.received = bytes }
+        return Int32(taken)
+    }
+
+    private static func write(_ stream: OpaquePointer?, from start: UnsafePointer<CChar>?, count: Int) -> Int32 {
+        guard let start, count > 0, let passage = BIO_get_data(stream)?.assumingMemoryBound(to: Passage.self) else {
+            return 0
+        }
+        var bytes = passage.pointee.unsent.take() ?? ByteBufferAllocator().buffer(capacity: count)
+        bytes.writeBytes(UnsafeRawBufferPointer(start: start, count: count))
+        passage.pointee.unsent = bytes
+        return Int32(count)
+    }
+}
