@@ -82,11 +82,49 @@ import Testing
         var node = leaderWithCommit()
         node.step(.read(ReadID(1)))
         node.step(.read(ReadID(2)))
-        node.receive(.readRequest(ReadRequest(context: 77)), from: 3, term: 1)
+        node.receive(.readRequest(ReadRequest(context: 77)), from: 3, term: 0)
         node.sent.removeAll()
         node.receive(.heartbeat(Heartbeat(commit: .zero, round: 0)), from: 3, term: 2)
         #expect(node.readsRefused.map(\.reads) == [[ReadID(1), ReadID(2)]])
         #expect(node.sent.contains { $0.body == .readReply(ReadReply(context: 77, index: nil)) })
+    }
+
+    private func answers(_ node: CoreDriver) -> [ReadReply] {
+        node.sent.compactMap { if case .readReply(let reply) = $0.body { reply } else { nil } }
+    }
+
+    @Test func `among three voters a follower's question is answered without a round, and serves no other read`() {
+        var node = leaderWithCommit()
+        node.step(.read(ReadID(1)))
+        node.sent.removeAll()
+        node.receive(.readRequest(ReadRequest(context: 77)), term: 1)
+        #expect(answers(node) == [ReadReply(context: 77, index: LogIndex(1))])
+        #expect(node.sent.heartbeats().isEmpty)
+        // The question may have been sent before the leader's own read came.
+        #expect(node.ready.isEmpty)
+    }
+
+    @Test func `among five voters a follower's question waits for a round`() {
+        var node = CoreDriver(voters: [1, 2, 3, 4, 5])
+        node.runOutOfPatience()
+        for peer: UInt64 in [2, 3] { node.receive(.preVoteReply(VoteReply(granted: true)), from: peer, term: 1) }
+        for peer: UInt64 in [2, 3] { node.receive(.voteReply(VoteReply(granted: true)), from: peer, term: 1) }
+        for peer: UInt64 in [2, 3] {
+            node.receive(.appendReply(AppendReply(result: .matched(LogIndex(1)))), from: peer, term: 1)
+        }
+        node.receive(.readRequest(ReadRequest(context: 77)), term: 1)
+        node.receive(.heartbeatReply(HeartbeatReply(round: 1)), term: 1)
+        #expect(answers(node).isEmpty)
+        node.receive(.heartbeatReply(HeartbeatReply(round: 1)), from: 3, term: 1)
+        #expect(answers(node) == [ReadReply(context: 77, index: LogIndex(1))])
+    }
+
+    @Test func `bug 45: a follower's question waits until the leader has committed in its own term`() {
+        var node = CoreDriver(terms: [1, 1], commit: 1, applied: 1)
+        node.lead()
+        node.receive(.appendReply(AppendReply(result: .matched(LogIndex(2)))), term: 2)
+        node.receive(.readRequest(ReadRequest(context: 77)), term: 2)
+        #expect(answers(node).isEmpty)
     }
 
     private func contexts(_ messages: [Message]) -> [UInt64] {

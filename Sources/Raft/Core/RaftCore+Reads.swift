@@ -1,5 +1,5 @@
 /// Linearizable reads by ReadIndex (thesis §6.4): the leader proves that it still leads by one heartbeat round shared
-/// by all reads that wait, then answers with its commit index.
+/// by all reads that wait, then answers with its commit index. Where a follower's question is that proof, no round is made.
 ///
 /// This code owns the queues of reads. It must never answer before an entry of the own term is committed (catalogue
 /// bugs 45, 46), or with a round that began before the read came (invariant 10).
@@ -68,11 +68,25 @@ extension RaftCore {
         }
         // A follower asks one question at a time: a new one replaces the old.
         let read = RemoteRead(peer: message.from, context: request.context)
+        if provesLeadership(message) {
+            send(to: read.peer, .readReply(ReadReply(context: read.context, index: commit)))
+            return
+        }
         for place in reads.remoteWaiting.indices where reads.remoteWaiting[place].peer == message.from {
             reads.remoteWaiting[place] = read
             return
         }
         reads.remoteWaiting.append(read)
+    }
+
+    /// A question is sent after its reads came and carries the follower's term, so it says of its sender what an answer
+    /// to a round would say. If that follower and this node are a quorum, as among three voters, no later term had a
+    /// leader when the reads came.
+    private func provesLeadership(_ question: Message) -> Bool {
+        guard question.term == term, ownTermIsCommitted, let place = placeOfPeer(question.from),
+            peers[place].incarnation == question.incarnation
+        else { return false }
+        return configuration.hasQuorum { $0 == nodeID || $0 == question.from }
     }
 
     /// Ends the round under way if a quorum answered it, and begins the next if reads wait; once per step.
