@@ -55,6 +55,10 @@ public final class MemoryMachine: ReplicatedStateMachine {
         do throws(StoreError) { try store.endTransaction() } catch { throw failure(error) }
     }
 
+    public func tidy() throws(StateMachineError) -> Bool {
+        do throws(StoreError) { return try store.tidy() == .compacted } catch { throw failure(error) }
+    }
+
     private func failure(_ error: StoreError) -> StateMachineError {
         StateMachineError("\(error)", isWantOfRoom: error.isWantOfRoom && store.isUsable)
     }

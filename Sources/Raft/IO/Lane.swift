@@ -7,6 +7,12 @@ public protocol Lane: AnyObject, Sendable {
     func submit(_ work: @escaping @Sendable () -> Void)
     /// Stops the process (or the simulated node) unless the caller is on this lane.
     func assertCurrent()
+    /// As `submit`, but a caller on an event loop first finishes the work that it has at hand.
+    func submitAfterTurn(_ work: @escaping @Sendable () -> Void)
+}
+
+extension Lane {
+    public func submitAfterTurn(_ work: @escaping @Sendable () -> Void) { submit(work) }
 }
 
 /// Monotonic and wall time. The core never sees either; the node turns monotonic time into ticks.

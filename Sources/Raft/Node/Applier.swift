@@ -12,6 +12,8 @@ final class Applier: @unchecked Sendable {
         case hurry
         /// The state machine's transaction has been open for long enough.
         case endTransaction
+        /// Another `tidyIntervalNanoseconds` have passed.
+        case tidy
         case prepareSnapshot(peer: NodeID)
         /// Make durable what is applied, so that the log can be cut.
         case checkpoint
@@ -39,6 +41,9 @@ final class Applier: @unchecked Sendable {
     private var roomPauseNanoseconds: UInt64 = 0
     private var isPausedForRoom = false
     private var isFinished = false
+    /// What was applied at the last `tidy`, and how many intervals in a row were quiet.
+    private var appliedAtTidy = LogIndex.zero
+    private var quietIntervalCount = 0
     /// Entries in the next transaction. After want of room it begins again at one, which may fit where many do not.
     private var batchCountMax: Int
     /// Set for good: nothing is applied, pinned or installed after it.
@@ -104,6 +109,8 @@ final class Applier: @unchecked Sendable {
                 isEndScheduled = false
                 // A node that has stopped is closing its state machine.
                 if !isFinished { isEndDue = true }
+            case .tidy:
+                try tidyIfQuiet()
             case .prepareSnapshot(let peer):
                 try apply(&gathered)
                 port.snapshot(.pinned(peer: peer, work: try machine.prepareSnapshot()))
@@ -138,6 +145,22 @@ final class Applier: @unchecked Sendable {
         isEndScheduled = true
         clock.after(nanoseconds: options.openTransactionNanosecondsMax, on: lane) { [self] in submit([.endTransaction])
         }
+    }
+
+    private func tidyIfQuiet() throws(StateMachineError) {
+        let isQuiet = applied.index.rawValue - appliedAtTidy.rawValue <= options.quietEntriesMax
+        appliedAtTidy = applied.index
+        quietIntervalCount = isQuiet ? quietIntervalCount + 1 : 0
+        guard quietIntervalCount >= 3, gathered.isEmpty, !isFinished, roomPauseNanoseconds == 0 else { return }
+        do throws(StateMachineError) {
+            guard try machine.tidy() else { return }
+        } catch {
+            // Nobody waits for it, so it is simply tried again later.
+            guard error.isWantOfRoom else { throw error }
+            quietIntervalCount = 0
+            return
+        }
+        try checkpoint()
     }
 
     /// Whether it pays to let more entries come before the next transaction; if so, makes sure that this lane wakes.

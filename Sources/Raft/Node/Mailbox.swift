@@ -22,6 +22,8 @@ final class Mailbox: Sendable {
     private struct State {
         var batch = Batch()
         var wakePending = false
+        /// Apart from `wakePending`, because ticks and messages must never wait for a client's thread.
+        var lateWakePending = false
     }
     private let state = Mutex(State())
 
@@ -35,12 +37,22 @@ final class Mailbox: Sendable {
         }
     }
 
+    /// As `put`, for a caller that may take its time to wake the lane.
+    func gather(_ add: (inout Batch) -> Void) -> Bool {
+        state.withLock { state in
+            add(&state.batch)
+            if state.wakePending || state.lateWakePending { return false }
+            state.lateWakePending = true
+            return true
+        }
+    }
+
     /// Everything so far; a later `put` asks for a new wake.
     func take() -> Batch {
         state.withLock { state in
             var batch = Batch()
             swap(&batch, &state.batch)
-            state.wakePending = false
+            (state.wakePending, state.lateWakePending) = (false, false)
             return batch
         }
     }

@@ -19,6 +19,11 @@ public struct NodeOptions: Sendable {
     public var applyLingerCountMax = 128
     /// A transaction that the state machine leaves open, and that no reader needs, is ended after this long.
     public var openTransactionNanosecondsMax: UInt64 = 100_000_000
+    /// How often the node looks whether it is quiet, so that the state machine may tidy.
+    public var tidyIntervalNanoseconds: UInt64 = 1_000_000_000
+    /// It is quiet when at most this many entries were applied in each of three such intervals. The nodes' own entries,
+    /// as when they compare their clocks, must fit.
+    public var quietEntriesMax: UInt64 = 8
     /// A checkpoint is made, and the log cut below it, after this many bytes of entries were applied.
     public var checkpointBytes = 64 << 20
     /// Entries kept in the log below a checkpoint, so that a follower shortly away needs no snapshot.

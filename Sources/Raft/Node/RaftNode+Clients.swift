@@ -18,14 +18,14 @@ extension RaftNode {
             let id = waiters.addProposal(
                 costBytes: payload.count, deadlineNanoseconds: deadlineNanoseconds, complete)
         else { return }
-        if mailbox.put({ $0.proposals.append(Proposal(id: id, kind: kind, payload: payload)) }) { wake() }
+        gather { $0.proposals.append(Proposal(id: id, kind: kind, payload: payload)) }
     }
 
     /// Completes when the local state machine holds everything acknowledged anywhere before this call (thesis §6.4).
     public func readBarrier(timeoutNanoseconds: UInt64, _ complete: @escaping @Sendable (ReadResult) -> Void) {
         let deadline = clock.monotonicNanoseconds() &+ timeoutNanoseconds
         guard let id = waiters.addRead(deadlineNanoseconds: deadline, complete) else { return }
-        if mailbox.put({ $0.reads.append(id) }) { wake() }
+        gather { $0.reads.append(id) }
     }
 
     /// This works as `readBarrier`, but on a leader that holds a lease it completes without asking anybody (thesis
@@ -34,7 +34,7 @@ extension RaftNode {
     public func leaseRead(timeoutNanoseconds: UInt64, _ complete: @escaping @Sendable (ReadResult) -> Void) {
         let deadline = clock.monotonicNanoseconds() &+ timeoutNanoseconds
         guard let id = waiters.addRead(deadlineNanoseconds: deadline, complete) else { return }
-        if mailbox.put({ $0.leaseReads.append(id) }) { wake() }
+        gather { $0.leaseReads.append(id) }
     }
 
     /// The core's state as of its last tick or change of role. Any thread.

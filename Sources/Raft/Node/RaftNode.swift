@@ -80,6 +80,7 @@ public final class RaftNode: @unchecked Sendable {
     var sender: SnapshotSender
     var receiver = SnapshotReceiver()
     var nextRoomNanoseconds: UInt64 = 0
+    private var nextTidyNanoseconds: UInt64 = 0
     var commitAtSnapshotRefusal = LogIndex.zero
     private var inputs: [Input] = []
     private var effects: [Effect] = []
@@ -188,11 +189,21 @@ public final class RaftNode: @unchecked Sendable {
         lanes.core.submit { [self] in turn() }
     }
 
+    /// For what clients ask. A caller that has many requests at hand adds them all before the core lane wakes, so that
+    /// they share one sync and one round of messages.
+    func gather(_ add: (inout Mailbox.Batch) -> Void) {
+        if mailbox.gather(add) { lanes.core.submitAfterTurn { [self] in turn() } }
+    }
+
     private func scheduleTick() {
         clock.after(nanoseconds: options.tickNanoseconds, on: lanes.core) { [self] in
             guard !stopped else { return }
             let now = clock.monotonicNanoseconds()
             waiters.expire(nowNanoseconds: now)
+            if now >= nextTidyNanoseconds {
+                nextTidyNanoseconds = now + options.tidyIntervalNanoseconds
+                applyWork.append(.tidy)
+            }
             put(.input(.tick))
             put(.snapshot(.tick(nowNanoseconds: now)))
             scheduleTick()

@@ -151,6 +151,9 @@ public protocol ReplicatedStateMachine: AnyObject, Sendable {
     var hasOpenTransaction: Bool { get }
     /// Writes what `applyFirst` has left open. After want of room the call may be repeated.
     func endTransaction() throws(StateMachineError)
+    /// Does one bounded step of housekeeping that changes no state. Called while few entries come.
+    /// - Returns: whether room was given back, so that the log should be cut too.
+    func tidy() throws(StateMachineError) -> Bool
     /// Makes what is applied durable, all of it unless room is lacking; returns the position it covers. The log may be
     /// cut up to it.
     func checkpoint() throws(StateMachineError) -> LogPosition
@@ -187,6 +190,7 @@ extension ReplicatedStateMachine {
     }
     public var hasOpenTransaction: Bool { false }
     public func endTransaction() {}
+    public func tidy() -> Bool { false }
     public func room() -> StateRoom { StateRoom() }
     public func discardAllIncoming() {}
 

@@ -4,6 +4,7 @@
 /// This lane must never run blocking work; that belongs on a `ThreadLane`.
 
 import NIOCore
+import NIOPosix
 import Raft
 
 public final class EventLoopLane: Lane {
@@ -12,6 +13,13 @@ public final class EventLoopLane: Lane {
     public init(eventLoop: any EventLoop) { self.eventLoop = eventLoop }
 
     public func submit(_ work: @escaping @Sendable () -> Void) { eventLoop.execute(work) }
+
+    public func submitAfterTurn(_ work: @escaping @Sendable () -> Void) {
+        guard let caller = MultiThreadedEventLoopGroup.currentEventLoop, caller !== eventLoop else {
+            return submit(work)
+        }
+        caller.execute { [eventLoop] in eventLoop.execute(work) }
+    }
 
     public func assertCurrent() { eventLoop.preconditionInEventLoop() }
 }

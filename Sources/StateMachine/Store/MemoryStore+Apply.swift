@@ -114,7 +114,7 @@ extension MemoryStore {
     }
 
     /// A writer is not used again after a failure. Only want of room gets it a successor.
-    private func writing<Result>(
+    func writing<Result>(
         _ doing: String, _ body: (Writer) throws(StoreError) -> Result
     ) throws(StoreError) -> Result {
         let writer = try openWriter(doing)
@@ -148,9 +148,9 @@ extension MemoryStore {
     }
 
     /// A node cannot be read while it owes a commit that does not fit, so on a tight disk it owes none.
-    private var hasAmpleRoom: Bool { room().freeBytes.map { $0 >= options.walCheckpointBytes } ?? true }
+    var hasAmpleRoom: Bool { room().freeBytes.map { $0 >= options.walCheckpointBytes } ?? true }
 
-    private func commitAnswered(_ writer: Writer) throws(StoreError) {
+    func commitAnswered(_ writer: Writer) throws(StoreError) {
         guard !uncommitted.isEmpty else { return }
         if !writer.isInTransaction {
             _ = try writer.apply(uncommitted)
@@ -185,7 +185,7 @@ extension MemoryStore {
         }
     }
 
-    private func checkpoint(_ writer: Writer) throws(StoreError) {
+    func checkpoint(_ writer: Writer) throws(StoreError) {
         do {
             try writer.checkpoint()
             try afterCheckpoint(writer)
@@ -195,7 +195,7 @@ extension MemoryStore {
         }
     }
 
-    private func checkpointIfDue(_ writer: Writer) throws(StoreError) {
+    func checkpointIfDue(_ writer: Writer) throws(StoreError) {
         try writer.checkpointIfDue()
         if pool.pins.isDrained { try writer.checkpoint() }
         if writer.checkpointedWALBytes != nil || writer.problem != nil { try afterCheckpoint(writer) }

@@ -29,6 +29,13 @@ public struct StoreOptions: Hashable, Sendable {
     /// Until a store has had more memories than this, each batch that writes one is committed. The look for similar titles
     /// ranks by the text index there, so a lower number makes it miss the newest rows.
     public var eagerRowsMax = StoreReader.exactRowsMax
+    /// A quiet store merges its text index when a fifth of its memories were removed, and at least so many.
+    public var tidyRowsMin: Int64 = 1_000
+    /// A quiet store writes its database anew when this share of it is free.
+    public var compactionFreeShare = 0.5
+    /// For that, at least the lower number of bytes must be free, and at most the upper number in use: writes wait for the
+    /// copy, and it is made in memory.
+    public var compactionBytes: ClosedRange<Int64> = (16 << 20)...(128 << 20)
     /// An incoming snapshot is made durable after every so many bytes; so much at most is sent again after a restart.
     public var incomingSyncBytes: UInt64 = 16 << 20
     /// A snapshot is made or taken in only while it leaves this much of the disk free.

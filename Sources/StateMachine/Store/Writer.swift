@@ -9,7 +9,7 @@ final class Writer {
     let database: Database
     let context: ApplyContext
     private let checkpointBytes: Int64
-    private let pageBytes: Int64
+    let pageBytes: Int64
     private var bytesWritten: Int64 = 0
     private var bytesWrittenAtMeasure: Int64 = 0
     private var workBytesAtBegin = 0
@@ -22,6 +22,7 @@ final class Writer {
     private(set) var problem: String?
     /// How often in a row readers were waited for in vain.
     private var vainWaitCount = 0
+    var tidying = TidyProgress()
 
     init(generation: Generation, options: StoreOptions) throws(StoreError) {
         self.generation = generation
@@ -100,6 +101,28 @@ final class Writer {
         // Asking costs a read transaction, which a small write is spared.
         bytesWritten += database.takePagesWritten() * pageBytes
         if bytesWritten - bytesWrittenAtMeasure >= checkpointBytes / 8 { _ = try measure() }
+    }
+
+    /// Runs a statement that changes no row, as a transaction of its own.
+    func reorganize(_ sql: String) throws(StoreError) {
+        precondition(!isInTransaction, "a rollback would take answered entries along")
+        try background.wait()
+        try database.execute(sql)
+        bytesWritten += database.takePagesWritten() * pageBytes
+        _ = try measure()
+    }
+
+    /// Gives back the room of a write-ahead file that a checkpoint has emptied, unless a reader is in the way.
+    func truncateWriteAheadFile() throws(StoreError) {
+        guard problem == nil else { return }
+        sqlite3_busy_timeout(database.handle, 0)
+        defer { sqlite3_busy_timeout(database.handle, Database.busyMilliseconds) }
+        let code = sqlite3_wal_checkpoint_v2(database.handle, "main", SQLITE_CHECKPOINT_TRUNCATE, nil, nil)
+        // Unless it is synced, a power cut could bring back the beginning of the file, and with it older pages.
+        if code == SQLITE_OK { return try database.files.syncFile(database.path + "-wal") }
+        guard code & 0xff == SQLITE_BUSY || code == SQLITE_FULL else {
+            throw Database.error(database.handle, doing: "checkpoint \(database.path)")
+        }
     }
 
     private func rollback(after error: StoreError) throws(StoreError) {

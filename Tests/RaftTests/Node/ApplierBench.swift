@@ -38,6 +38,12 @@ final class NotingMachine: ReplicatedStateMachine, @unchecked Sendable {
     var leavesOpen = false
     var hasOpenTransaction = false
     var endError: StateMachineError?
+    var tidyCount = 0
+    var tidyResult = Result<Bool, StateMachineError>.success(false)
+    func tidy() throws(StateMachineError) -> Bool {
+        tidyCount += 1
+        return try tidyResult.get()
+    }
     func endTransaction() throws(StateMachineError) {
         if let endError { throw endError }
         hasOpenTransaction = false

@@ -37,6 +37,26 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
         #expect(bench.finished == 1 && !bench.machine.hasOpenTransaction)
     }
 
+    @Test func `the state machine tidies after three quiet intervals, and the log is cut when it has shrunk`() {
+        let bench = ApplierBench()
+        bench.submit(entries(1...100))
+        bench.run()
+        bench.submit(.tidy, .tidy, .tidy)
+        bench.run()
+        #expect(bench.machine.tidyCount == 0)
+        bench.submit(.tidy)
+        bench.run()
+        #expect(bench.machine.tidyCount == 1 && bench.checkpointed.isEmpty)
+        bench.machine.tidyResult = .success(true)
+        bench.submit(.tidy)
+        bench.run()
+        #expect(bench.checkpointed == [100])
+        bench.machine.tidyResult = .failure(StateMachineError("no", isWantOfRoom: true))
+        bench.submit(.tidy, .tidy)
+        bench.run()
+        #expect(bench.machine.tidyCount == 3 && bench.failures.isEmpty)
+    }
+
     @Test(arguments: [true, false])
     func `a transaction that cannot be ended waits for room, and otherwise stops the node`(lacksRoom: Bool) {
         let bench = ApplierBench()

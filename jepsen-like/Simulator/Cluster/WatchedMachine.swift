@@ -39,6 +39,7 @@ final class WatchedMachine: ReplicatedStateMachine, @unchecked Sendable {
 
     var hasOpenTransaction: Bool { machine.hasOpenTransaction }
     func endTransaction() throws(StateMachineError) { try machine.endTransaction() }
+    func tidy() throws(StateMachineError) -> Bool { try machine.tidy() }
 
     func checkpoint() throws(StateMachineError) -> LogPosition {
         let position = try machine.checkpoint()

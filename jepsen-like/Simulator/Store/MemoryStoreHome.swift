@@ -20,6 +20,9 @@ public final class MemoryStoreHome: MachineHome {
         options.readerCacheBytes = 1 << 20
         options.walCheckpointBytes = 256 << 10
         options.eagerRowsMax = 0
+        options.tidyRowsMin = 2
+        options.compactionBytes = (8 << 10)...(128 << 20)
+        options.compactionFreeShare = 0
         options.vectorModel = StoreWorkload.model
         return options
     }

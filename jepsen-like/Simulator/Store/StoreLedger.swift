@@ -12,7 +12,7 @@ public final class StoreLedger {
 
     public enum Count: String, CaseIterable, Sendable {
         case applied, checkpoints, snapshotsMade, snapshotsInstalled, installsFailed, starts, powerCuts, kills, faults
-        case acknowledged, readsOfOpenTransactions, commitsWithoutRoom
+        case acknowledged, readsOfOpenTransactions, commitsWithoutRoom, compactions
     }
 
     public init() {}
@@ -97,6 +97,12 @@ final class LedgerMachine: ReplicatedStateMachine, @unchecked Sendable {
             if error.isWantOfRoom { ledger.count(.commitsWithoutRoom) }
             throw error
         }
+    }
+
+    func tidy() throws(StateMachineError) -> Bool {
+        let hasCompacted = try machine.tidy()
+        if hasCompacted { ledger.count(.compactions) }
+        return hasCompacted
     }
 
     func checkpoint() throws(StateMachineError) -> LogPosition {

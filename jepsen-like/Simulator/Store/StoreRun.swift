@@ -47,6 +47,9 @@ public final class StoreRun: @unchecked Sendable {
         options.node.snapshotChunkBytes = 16 << 10
         options.node.checkpointBytes = 24 << 10
         options.node.compactionKeepEntries = 10
+        // Tidying in the midst of the work meets far more faults than it would in quiet moments.
+        options.node.tidyIntervalNanoseconds = 200_000_000
+        options.node.quietEntriesMax = .max
         options.node.snapshotRetryNanosecondsMin = 100_000_000
         options.node.snapshotRetryNanosecondsMax = 1_000_000_000
         options.network.lossPerThousand = 10

@@ -1,0 +1,74 @@
+/// What a quiet node does so that deleted memories cost neither time nor room.
+///
+/// Each node tidies by itself: no row changes, only where SQLite keeps it, so digests and answers stay as they are.
+import CSQLite
+
+/// What one step of tidying did.
+public enum TidyStep: Sendable {
+    case nothing
+    /// Merged a part of the text index.
+    case merged
+    /// Wrote the database anew, without its free pages.
+    case compacted
+}
+
+/// Where the tidying of one writer stands. Nothing of it is stored: after a start the work is done once more, or
+/// found to be done.
+struct TidyProgress {
+    /// How many memories had ever been removed when the last merge began.
+    var removedRows: Int64 = 0
+    var isMerging = false
+}
+
+extension MemoryStore {
+    /// Pages of the text index that one step writes, which takes some tens of milliseconds.
+    private static let mergePages = 500
+
+    /// Does one bounded step, if there is one to do. Apply lane only.
+    /// - Throws: as `apply` does. After want of room nothing was changed.
+    public func tidy() throws(StoreError) -> TidyStep {
+        try turn.take { () throws(StoreError) in
+            try writing("tidy") { (writer) throws(StoreError) in
+                // A migration counts its steps in pages of the former index, which must be alike on all nodes.
+                guard writer.context.meta.hasWords, !writer.context.isMigrating, hasAmpleRoom else { return .nothing }
+                try commitAnswered(writer)
+                if try mergeTextIndex(writer) { return .merged }
+                return try compact(writer) ? .compacted : .nothing
+            }
+        }
+    }
+
+    /// FTS5 deletes a text by adding a second entry for each of its words, and every search walks through both until
+    /// they meet in a merge. Its own merges reach the oldest entries only when the index has grown many times over.
+    private func mergeTextIndex(_ writer: Writer) throws(StoreError) -> Bool {
+        let rows = Int64(index.view().directory.count)
+        let removedRows = writer.context.meta.nextRow - 1 - rows
+        let isDue = removedRows - writer.tidying.removedRows >= max(options.tidyRowsMin, rows / 4)
+        guard writer.tidying.isMerging || isDue else { return false }
+        // A negative number begins a merge of everything, a positive one goes on with it (FTS5, "The 'merge' Command").
+        let pages = writer.tidying.isMerging ? Self.mergePages : -Self.mergePages
+        if !writer.tidying.isMerging { writer.tidying.removedRows = removedRows }
+        let changesBefore = sqlite3_total_changes(writer.database.handle)
+        try writer.reorganize("INSERT INTO memories_fts (memories_fts, rank) VALUES ('merge', \(pages))")
+        // The statement itself counts as one change.
+        writer.tidying.isMerging = sqlite3_total_changes(writer.database.handle) &- changesBefore >= 2
+        try checkpointIfDue(writer)
+        return true
+    }
+
+    /// SQLite could also give pages back one by one, but only with a map of them that every write has to keep.
+    private func compact(_ writer: Writer) throws(StoreError) -> Bool {
+        let freeBytes = try writer.database.integer("PRAGMA freelist_count") * writer.pageBytes
+        let usedBytes = try writer.database.integer("PRAGMA page_count") * writer.pageBytes - freeBytes
+        guard Double(freeBytes) >= options.compactionFreeShare * Double(freeBytes + usedBytes),
+            freeBytes >= options.compactionBytes.lowerBound, usedBytes <= options.compactionBytes.upperBound,
+            // All that is used passes through the write-ahead file, which a kept state would not let go.
+            pool.pins.isEmpty, outgoing?.isPinned != true,
+            room().freeBytes.map({ $0 >= 2 * usedBytes + options.walCheckpointBytes }) ?? true
+        else { return false }
+        try writer.reorganize("VACUUM")
+        try checkpoint(writer)
+        try writer.truncateWriteAheadFile()
+        return true
+    }
+}
