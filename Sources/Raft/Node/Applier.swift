@@ -41,9 +41,7 @@ final class Applier: @unchecked Sendable {
     private var roomPauseNanoseconds: UInt64 = 0
     private var isPausedForRoom = false
     private var isFinished = false
-    /// What was applied at the last `tidy`, and how many intervals in a row were quiet.
-    private var appliedAtTidy = LogIndex.zero
-    private var quietIntervalCount = 0
+    private var quiet: QuietWatch
     /// Entries in the next transaction. After want of room it begins again at one, which may fit where many do not.
     private var batchCountMax: Int
     /// Set for good: nothing is applied, pinned or installed after it.
@@ -73,6 +71,7 @@ final class Applier: @unchecked Sendable {
         self.gauges = gauges
         self.port = port
         self.batchCountMax = options.applyBatchCountMax
+        self.quiet = QuietWatch(options)
         self.applied = machine.appliedPosition().position
     }
 
@@ -148,17 +147,14 @@ final class Applier: @unchecked Sendable {
     }
 
     private func tidyIfQuiet() throws(StateMachineError) {
-        let isQuiet = applied.index.rawValue - appliedAtTidy.rawValue <= options.quietEntriesMax
-        appliedAtTidy = applied.index
-        quietIntervalCount = isQuiet ? quietIntervalCount + 1 : 0
-        guard quietIntervalCount >= 3, gathered.isEmpty, !isFinished, roomPauseNanoseconds == 0 else { return }
+        let isQuiet = quiet.look(nowNanoseconds: clock.monotonicNanoseconds())
+        guard isQuiet, gathered.isEmpty, !isFinished, roomPauseNanoseconds == 0 else { return }
         do throws(StateMachineError) {
             guard try machine.tidy() else { return }
         } catch {
             // Nobody waits for it, so it is simply tried again later.
             guard error.isWantOfRoom else { throw error }
-            quietIntervalCount = 0
-            return
+            return quiet.restart()
         }
         try checkpoint()
     }
@@ -254,7 +250,10 @@ final class Applier: @unchecked Sendable {
             precondition(entry.index == expected, "invariant 5: applied steps by exactly one entry")
             commands.append(try CommittedCommand(entry, commandBytesMax: options.commandBytesMax))
         }
+        let begunNanoseconds = clock.monotonicNanoseconds()
         let outcomes = try machine.applyFirst(of: commands)
+        let endedNanoseconds = max(begunNanoseconds, clock.monotonicNanoseconds())
+        quiet.noteApplied(entries: outcomes.count, nanoseconds: endedNanoseconds - begunNanoseconds)
         let taken = entries.prefix(outcomes.count)
         guard outcomes.count == taken.count, let last = taken.last else {
             throw StateMachineError("\(outcomes.count) outcomes for \(commands.count) commands")

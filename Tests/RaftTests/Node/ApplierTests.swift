@@ -41,20 +41,31 @@ private func entries(_ range: ClosedRange<UInt64>, bytes: Int = 1) -> Applier.Wo
         let bench = ApplierBench()
         bench.submit(entries(1...100))
         bench.run()
-        bench.submit(.tidy, .tidy, .tidy)
-        bench.run()
+        func pass(intervals: Int) {
+            for _ in 0..<intervals {
+                bench.submit(.tidy, .tidy)
+                bench.run()
+            }
+        }
+        pass(intervals: 3)
         #expect(bench.machine.tidyCount == 0)
-        bench.submit(.tidy)
-        bench.run()
+        pass(intervals: 1)
         #expect(bench.machine.tidyCount == 1 && bench.checkpointed.isEmpty)
         bench.machine.tidyResult = .success(true)
-        bench.submit(.tidy)
-        bench.run()
+        pass(intervals: 1)
         #expect(bench.checkpointed == [100])
         bench.machine.tidyResult = .failure(StateMachineError("no", isWantOfRoom: true))
-        bench.submit(.tidy, .tidy)
-        bench.run()
+        pass(intervals: 2)
         #expect(bench.machine.tidyCount == 3 && bench.failures.isEmpty)
+    }
+
+    @Test func `a few long entries are no quiet`() {
+        var watch = QuietWatch(NodeOptions())
+        let looks = (1...7).map { second in
+            watch.noteApplied(entries: 1, nanoseconds: second <= 4 ? 500_000_000 : 1_000)
+            return watch.look(nowNanoseconds: UInt64(second) * 1_000_000_000)
+        }
+        #expect(looks.firstIndex(of: true) == 6)
     }
 
     @Test(arguments: [true, false])
