@@ -31,6 +31,15 @@ public struct ModelFolders: Sendable {
         folder(of: model).flatMap { ModelFolders.hasWeights($0) ? $0 : nil }
     }
 
+    /// Whether each file of a model has its full size. One that is copied by hand has its name long before that.
+    public func isWhole(_ model: KnownModel) -> Bool {
+        guard let folder = folder(of: model) else { return false }
+        return model.files.allSatisfy { file in
+            var information = stat()
+            return stat("\(folder)/\(file.name)", &information) == 0 && Int(information.st_size) == file.byteCount
+        }
+    }
+
     public static func hasWeights(_ folder: String) -> Bool {
         access("\(folder)/\(TextEmbedder.weightsName)", F_OK) == 0
     }

@@ -61,10 +61,14 @@ public enum ModelChoice: Hashable, Sendable {
         let (choice, folders) = (resolved(in: environment), ModelFolders(environment: environment))
         guard choice != .none else { return ModelFiles(isOff: true) }
         return ModelFiles(
-            tags: { KnownModel.embedders.filter { folders.installed($0) != nil }.map(\.tag) },
+            tags: { KnownModel.embedders.filter { folders.isWhole($0) }.map(\.tag) },
             open: { tag in
                 guard let model = KnownModel.tagged(tag) else {
                     throw ModelProblem("this build does not know it; start the node with --model and its folder")
+                }
+                // A model that is not among the tags is asked for five times a second, so no file is read for it.
+                guard folders.isWhole(model) else {
+                    throw ModelProblem("its files are missing or incomplete; run `mneme model fetch \(model.name)`")
                 }
                 return try Self.open(model, in: folders, logger)
             },

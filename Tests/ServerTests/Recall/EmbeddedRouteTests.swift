@@ -182,6 +182,8 @@ private struct Axes: TextEmbedding {
         #expect(try ModelChoice.usual.open(logger: logger, environment: environment) == nil)
         try Data("not a model".utf8).write(to: usual.appendingPathComponent("model.safetensors"))
         #expect(throws: (any Error).self) { try ModelChoice.usual.open(logger: logger, environment: environment) }
+        let files = ModelChoice.usual.files(logger: logger, environment: environment)
+        #expect(files.tags().isEmpty, "a node must not tell its cluster that it has a model which is cut short")
         let off = environment.merging(["MNEME_EMBEDDINGS": "off"]) { $1 }
         #expect(try ModelChoice.usual.open(logger: logger, environment: off) == nil)
         let named = environment.merging(["MNEME_MODEL_DIR": home.path + "/none"]) { $1 }
