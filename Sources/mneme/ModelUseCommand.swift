@@ -44,9 +44,17 @@ struct ModelUseCommand: AsyncParsableCommand {
     /// - Returns: whether the cluster has switched to the model in time.
     private func wait(for tag: String, _ client: MemoryClient) async throws -> Bool {
         let deadline = ContinuousClock.now + .seconds(change.wait)
+        // A node that is behind may not know of the change yet, so only one that was seen can be called off.
+        var wasSeen = false
         while ContinuousClock.now < deadline {
             let model = try await client.document("GET", "/cluster/v1/status")["model"]
             if model?["current"]?.stringValue == tag { return true }
+            if model?["next"]?.stringValue == tag {
+                wasSeen = true
+            } else if wasSeen {
+                Console.error("the change to \(tag) was called off or replaced by another `mneme model use`")
+                throw ExitCode(ExitStatus.failure)
+            }
             try await Task.sleep(for: .milliseconds(200))
         }
         return false
