@@ -58,6 +58,13 @@ import Testing
         #expect(AskedTime(question, today: Self.today) == nil)
     }
 
+    @Test func `today may mean nowadays only in the present tense`() {
+        #expect(AskedTime.mayMeanNowadays("Which car do I own today?"))
+        for question in ["What did I do today?", "lunch today", "What is due today or tomorrow?"] {
+            #expect(!AskedTime.mayMeanNowadays(question), "\(question)")
+        }
+    }
+
     @Test func `events and open questions are told apart`() {
         #expect(AskedTime("When did Ana move?", today: 0) == .unknown)
         #expect(AskedTime("What did I drive before the move?", today: 0) == .beside(event: "the move", isBefore: true))

@@ -114,7 +114,7 @@ extension StoreReader {
             meaningShare: foreign == nil ? Weights.meaning : Weights.meaningOfOtherLanguages)
         let ranked = scoring.ranked(pool)
         guard let asked else { return ranked }
-        return try weighed(ranked, by: asked, view, filter)
+        return try weighed(ranked, by: asked, in: query.context, view, filter)
     }
 
     /// Text rank of the best rows with any of the question's words, and of those near in meaning.

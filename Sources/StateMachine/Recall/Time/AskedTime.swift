@@ -17,6 +17,7 @@ enum AskedTime: Hashable {
     /// How many years back *in May* may be meant.
     private static let yearsBack = 10
     private static let pastWords: Set<String> = ["did", "was", "were", "had", "has", "happened", "said", "went"]
+    private static let presentWords: Set<String> = ["do", "does", "am", "is", "are", "can", "must", "should"]
 
     /// - Parameter today: days since 1970.
     /// - Returns: nil for a question that says nothing about time.
@@ -43,6 +44,14 @@ enum AskedTime: Hashable {
         let reader = TimeReader(TimeToken.all(in: question, bytesMax: questionBytesMax), today: 0)
         let tokens = reader.mentions.filter { $0.kind == .relative }.flatMap { reader.tokens[$0.tokens] }
         return Set(tokens.map { token in token.number.map { "\($0)" } ?? token.word })
+    }
+
+    /// Whether its only time is a *today* that may stand for *nowadays*: *Which car do I own today?*
+    static func mayMeanNowadays(_ question: String) -> Bool {
+        let reader = TimeReader(TimeToken.all(in: question, bytesMax: questionBytesMax), today: 0)
+        let words = Set(reader.tokens.map(\.word))
+        return words.contains("today") && reader.mentions.count == 1 && words.isDisjoint(with: pastWords)
+            && !words.isDisjoint(with: presentWords)
     }
 
     private static func periods(_ reader: TimeReader, isPast: Bool) -> [ClosedRange<Int>] {

@@ -1,6 +1,6 @@
 /// The part of the default ranking that only questions about time pay for.
 ///
-/// Time adds candidates and adds to scores. It takes nothing away, so a time that was misread cannot hide an answer.
+/// Time adds candidates and adds to scores. It takes nothing away, but what fits a misread time may pass a weak answer.
 
 extension StoreReader {
     private enum TimeWeights {
@@ -8,6 +8,8 @@ extension StoreReader {
         /// Where the time is only guessed at, it gets the share alone.
         static let flat = 0.15
         static let share = 0.3
+        /// Replaces `flat` where *today* may mean *nowadays*, so that the day's other memories do not bury an old answer.
+        static let flatOfNowadays = 0.03
     }
     private enum TimeBounds {
         /// Candidates from the period: by words, by meaning, and the newest.
@@ -64,12 +66,13 @@ extension StoreReader {
     /// Adds what each has from its time, and orders them anew.
     /// - Parameter ranked: best first.
     func weighed(
-        _ ranked: [RecallCandidate], by asked: AskedTime, _ view: RecallView, _ filter: RowFilter
+        _ ranked: [RecallCandidate], by asked: AskedTime, in question: String, _ view: RecallView, _ filter: RowFilter
     ) throws(StoreError) -> [RecallCandidate] {
         let bonus: (MemoryTimes, _ score: Double) -> Double
         switch asked {
         case .within(let periods):
-            bonus = { times, score in times.fit(periods) * (TimeWeights.flat + TimeWeights.share * score) }
+            let flat = AskedTime.mayMeanNowadays(question) ? TimeWeights.flatOfNowadays : TimeWeights.flat
+            bonus = { times, score in times.fit(periods) * (flat + TimeWeights.share * score) }
         case .beside(let event, let isBefore):
             guard let days = try days(of: event, view, filter) else { return ranked }
             // The event's own days belong to both sides: what led to it or came of it is often told with it.
