@@ -49,11 +49,24 @@ struct TimeReader {
     subscript(place: Int) -> TimeToken { tokens.indices.contains(place) ? tokens[place] : TimeToken() }
 
     func mention(at place: Int) -> TimeMention? {
+        // Few tokens can begin a time, and trying every form on the others was most of the cost of a long memory.
+        let opener = self[place]
+        guard opener.number != nil || Self.openers.contains(opener.word) else { return nil }
         // What is tied to the token before is part of a name or a number, but for *mid-May* and `8 May,2023`.
         if let tie = self[place].tie, tie != UInt8(ascii: ","), self[place - 1].word != "mid" { return nil }
         return numericDate(at: place) ?? namedDate(at: place) ?? partOfMonth(at: place) ?? monthOrSeason(at: place)
             ?? year(at: place) ?? nearDay(at: place) ?? ago(at: place) ?? stretch(at: place) ?? shifted(at: place)
     }
+
+    /// Every word with which one of the forms below begins.
+    private static let openers: Set<String> = {
+        var words: Set<String> = ["today", "tonight", "yesterday", "tomorrow", "day", "on", "since"]
+        words.formUnion(TimeToken.namesAndCounts)
+        words.formUnion(TimeReader.weeksOfMonth.keys)
+        words.formUnion(TimeReader.partsOfMonth.keys)
+        words.formUnion(TimeReader.steps.keys)
+        return words
+    }()
 
     // MARK: by the calendar
 

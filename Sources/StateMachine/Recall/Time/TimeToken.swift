@@ -73,6 +73,9 @@ struct TimeToken {
     /// How many it stands for: *few* is 2 to 5.
     var count: ClosedRange<Int>? { number.map { $0...$0 } ?? Self.counts[word] }
 
+    /// The words that have a `month`, a `season` or a `count`.
+    static var namesAndCounts: [String] { Array(months.keys) + Array(seasons.keys) + Array(counts.keys) }
+
     private static let months: [String: Int] = {
         let names = "january february march april may june july august september october november december"
         var months = ["sept": 9]
