@@ -72,7 +72,10 @@ enum AskedTime: Hashable {
                 rest.removeFirst()
             }
             guard isPast || mention.kind == .absolute || mention.kind == .relative else { continue }
-            if let side = side(word, of: mention.days, measure: reader[lead - 1]) {
+            // In the past tense *since March* is not the March to come.
+            let isAhead = mention.kind == .yearly && mention.days.lowerBound > reader.today
+            let edge = isAhead ? shifted(mention.days, years: -1) : mention.days
+            if let side = side(word, of: edge, measure: reader[lead - 1]) {
                 periods.append(side)
             } else if mention.kind == .yearly {
                 periods += (0...yearsBack).map { shifted(mention.days, years: -$0) }

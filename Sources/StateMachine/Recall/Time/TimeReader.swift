@@ -146,14 +146,24 @@ struct TimeReader {
         let lead = self[place - 1].word == "the" && token.month == nil ? self[place - 2] : self[place - 1]
         let hasLead = token.month == nil ? ["in", "during"].contains(lead.word) : Self.leads.contains(lead.word)
         let endsSpan = token.month != nil && ["and", "to"].contains(lead.word) && self[place - 2].month != nil
-        guard isLed || hasLead || endsSpan, token.month == nil || !token.isShortMonth else { return nil }
+        let beginsSpan = token.month != nil && isFromTo(at: place) && self[place + 2].month != nil
+        guard isLed || hasLead || beginsSpan || endsSpan, token.month == nil || !token.isShortMonth else { return nil }
         return mention(nearestYear(month: month), .yearly, end: place + 1)
     }
 
-    /// *In 2023*.
+    /// Whether the token stands between *from* and *to*.
+    private func isFromTo(at place: Int) -> Bool {
+        self[place - 1].word == "from" && ["to", "until"].contains(self[place + 1].word)
+    }
+
+    /// *In 2023*, and both ends of *from 2020 to 2022*.
     private func year(at place: Int) -> TimeMention? {
-        guard let year = self[place].year, Self.leads.contains(self[place - 1].word), self[place + 1].tie == nil
-        else { return nil }
+        guard let year = self[place].year, self[place + 1].tie == nil else { return nil }
+        let lead = self[place - 1].word
+        let beginsSpan = isFromTo(at: place) && self[place + 2].year != nil
+        let followsSpanStart = self[place - 2].year != nil && ["between", "from"].contains(self[place - 3].word)
+        let endsSpan = followsSpanStart && ["and", "to"].contains(lead)
+        guard Self.leads.contains(lead) || beginsSpan || endsSpan else { return nil }
         let days = CalendarDate(year: year, month: 1).months(12)
         return TimeMention(days: days, kind: .absolute, tokens: place..<(place + 1))
     }
