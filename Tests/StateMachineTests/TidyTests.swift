@@ -70,6 +70,13 @@ import Testing
         #expect(try found().count == Self.keptCount + 1)
     }
 
+    @Test func `a start does not merge again what was merged before it`() throws {
+        try deleteMost()
+        #expect(try tidyAll().contains(.merged))
+        try test.reopen()
+        #expect(try !tidyAll().contains(.merged))
+    }
+
     @Test func `a snapshot under way keeps the file as it is, and holds what it names`() throws {
         try deleteMost()
         let copy = try test.store.prepareSnapshot()

@@ -12,8 +12,8 @@ public enum TidyStep: Sendable {
     case compacted
 }
 
-/// Where the tidying of one writer stands. Nothing of it is stored: after a start the work is done once more, or
-/// found to be done.
+/// Where the tidying of one writer stands. The database keeps `removedRows` of the last finished merge as its
+/// `user_version`, which no digest covers. Otherwise every start would write the whole index anew.
 struct TidyProgress {
     /// How many memories had ever been removed when the last merge began.
     var removedRows: Int64 = 0
@@ -23,6 +23,9 @@ struct TidyProgress {
 extension MemoryStore {
     /// Pages of the text index that one step writes, which takes some tens of milliseconds.
     private static let mergePages = 500
+    /// In SQLite 3.40 each merge of everything adds up to two levels to the index for good, and an index of more than
+    /// 2,000 levels counts as damaged. A level takes at least two bytes of the record that describes the index.
+    private static let structureBytesMax: Int64 = 2_000
 
     /// Does one bounded step, if there is one to do. Apply lane only.
     /// - Throws: as `apply` does. After want of room nothing was changed.
@@ -43,15 +46,23 @@ extension MemoryStore {
     private func mergeTextIndex(_ writer: Writer) throws(StoreError) -> Bool {
         let rows = Int64(index.view().directory.count)
         let removedRows = writer.context.meta.nextRow - 1 - rows
-        let isDue = removedRows - writer.tidying.removedRows >= max(options.tidyRowsMin, rows / 4)
-        guard writer.tidying.isMerging || isDue else { return false }
+        if !writer.tidying.isMerging {
+            let mergedRows = max(writer.tidying.removedRows, try writer.database.integer("PRAGMA user_version"))
+            guard removedRows - mergedRows >= max(options.tidyRowsMin, rows / 4) else { return false }
+            writer.tidying.removedRows = removedRows
+            let structureBytes = try writer.database.integer(
+                "SELECT coalesce(max(length(block)), 0) FROM memories_fts_data WHERE id = 10")
+            guard structureBytes <= Self.structureBytesMax else { return false }
+        }
         // A negative number begins a merge of everything, a positive one goes on with it (FTS5, "The 'merge' Command").
         let pages = writer.tidying.isMerging ? Self.mergePages : -Self.mergePages
-        if !writer.tidying.isMerging { writer.tidying.removedRows = removedRows }
         let changesBefore = sqlite3_total_changes(writer.database.handle)
         try writer.reorganize("INSERT INTO memories_fts (memories_fts, rank) VALUES ('merge', \(pages))")
         // The statement itself counts as one change.
         writer.tidying.isMerging = sqlite3_total_changes(writer.database.handle) &- changesBefore >= 2
+        if !writer.tidying.isMerging {
+            try writer.reorganize("PRAGMA user_version = \(Int32(clamping: writer.tidying.removedRows))")
+        }
         try checkpointIfDue(writer)
         return true
     }
