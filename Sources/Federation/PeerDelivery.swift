@@ -136,11 +136,13 @@ struct PeerDelivery: Sendable {
             return list == .archives && report["noop"]?.integerValue ?? 0 > 0 ? Self.lackingReason : nil
         case 400 where text.contains("sender_agent_id") || text.contains("x-agent-id"):
             throw PeerFailure(description: "answered 400: \(text)")
-        case 400, 409, 413, 422: return "answered \(answer.status): \(text)"
+        case 400, 409, 413, 422: return "\(ParkedItem.rejection)\(answer.status): \(text)"
         default:
             // Something on the way may not let one text through. Who refuses also an empty push refuses this store.
             let isOfItem = (401..<500).contains(answer.status) && !Self.passing.contains(answer.status)
-            if isOfItem, !items.isEmpty, try await takesAnything() { return "answered \(answer.status): \(text)" }
+            if isOfItem, !items.isEmpty, try await takesAnything() {
+                return "\(ParkedItem.rejection)\(answer.status): \(text)"
+            }
             throw PeerFailure(
                 description: "answered \(answer.status)\(text.isEmpty ? "" : ": \(text)")",
                 pauseSeconds: answer.header("retry-after").flatMap { Int64($0) }.map {

@@ -167,7 +167,8 @@ struct PeerTeller: Sendable {
         (progress.position, progress.copy, progress.countsFrom) = (work.position, work.copy, countsFrom)
         (progress.isTurnOfCopy, progress.failures, progress.lastFailure) = (isNews, 0, 0)
         let counts = work.copy == nil || start >= countsFrom
-        if counts { watch.raise(address, acked: work.position) }
+        let rejected: [Int64] = parked.filter { $0.reason.hasPrefix(ParkedItem.rejection) }.map(\.change)
+        if counts { watch.raise(address, acked: work.position, rejected: rejected) }
         notes.add(
             .init(
                 address: address, acked: counts ? work.position : nil,

@@ -24,8 +24,9 @@ struct QuorumGate: Sendable {
         let begin = min(newest, Change.number(index: index))
         @Sendable func count(_ standing: PeerStanding) -> (acks: Int, decided: Int) {
             let positions = addresses.compactMap { standing.peers[$0] }
-            let acks = positions.count { $0.acked >= end }
-            return (acks, acks + positions.count { $0.acked < end && $0.failed >= begin })
+            let told = positions.filter { $0.acked >= end }
+            let acks = told.count { position in !position.rejected.contains(where: { $0 >= begin && $0 <= end }) }
+            return (acks, told.count + positions.count { $0.acked < end && $0.failed >= begin })
         }
         let found = await watch.wait(milliseconds: options.quorumTimeoutMilliseconds) { standing in
             let (acks, decided) = count(standing)

@@ -29,18 +29,23 @@ final class StandingWatch: Sendable {
             var merged = standing
             for (address, position) in standing.peers {
                 guard let earlier = known.peers[address] else { continue }
+                var rejected = position.rejected
+                for number in earlier.rejected where number > position.acked { rejected.insert(number) }
                 merged.peers[address] = .init(
-                    acked: max(position.acked, earlier.acked), failed: max(position.failed, earlier.failed))
+                    acked: max(position.acked, earlier.acked), failed: max(position.failed, earlier.failed),
+                    rejected: rejected)
             }
             known = merged
         }
     }
 
     /// What this node's sender just found out.
-    func raise(_ address: String, acked: Int64 = 0, failed: Int64 = 0) {
+    func raise(_ address: String, acked: Int64 = 0, failed: Int64 = 0, rejected: [Int64] = []) {
         change { known in
             let earlier = known.peers[address] ?? .init(acked: 0, failed: 0)
-            known.peers[address] = .init(acked: max(acked, earlier.acked), failed: max(failed, earlier.failed))
+            known.peers[address] = .init(
+                acked: max(acked, earlier.acked), failed: max(failed, earlier.failed),
+                rejected: earlier.rejected.union(rejected))
         }
     }
 

@@ -107,7 +107,22 @@ extension PeerStanding {
         defer { statement.reset() }
         while try statement.step() {
             let peer = Peer(statement)
-            peers[peer.address] = Position(acked: peer.acked, failed: peer.failed)
+            let rejected = try database.rejectedChanges(of: peer.address)
+            peers[peer.address] = Position(acked: peer.acked, failed: peer.failed, rejected: rejected)
         }
+    }
+}
+
+extension Database {
+    /// Only the newest matter, because they are for writes that still wait.
+    func rejectedChanges(of address: String) throws(StoreError) -> Set<Int64> {
+        let query = try statement(
+            "SELECT change FROM parked WHERE address = ?1 AND instr(reason, ?2) = 1 ORDER BY change DESC LIMIT 1000")
+        defer { query.reset() }
+        try query.bind(1, address)
+        try query.bind(2, ParkedItem.rejection)
+        var found: Set<Int64> = []
+        while try query.step() { found.insert(query.int64(0)) }
+        return found
     }
 }

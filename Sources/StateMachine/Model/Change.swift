@@ -106,9 +106,12 @@ public struct PeerStanding: Hashable, Sendable {
     public struct Position: Hashable, Sendable {
         public var acked: Int64
         public var failed: Int64
-        public init(acked: Int64, failed: Int64) {
+        /// The newest changes that it answered with an error. `acked` passes over them, but it lacks them.
+        public var rejected: Set<Int64>
+        public init(acked: Int64, failed: Int64, rejected: Set<Int64> = []) {
             self.acked = acked
             self.failed = failed
+            self.rejected = rejected
         }
     }
     /// Number of the newest change.

@@ -17,4 +17,18 @@ import Testing
         watch.raise(peer.text, acked: Change.number(index: 1) - 1)
         #expect(await gate.wait(forIndex: 2).got == 2)
     }
+
+    @Test func `a peer that answered a write with an error does not count for that write`() async throws {
+        let peer = try PeerURL(parsing: "http://127.0.0.1:1")
+        let options = FederationOptions(quorumWrites: 2, peers: [peer], hostName: "test")
+        let watch = StandingWatch(loops: MultiThreadedEventLoopGroup.singleton)
+        let gate = QuorumGate(options: options, watch: watch)
+        var applied = PeerStanding()
+        applied.lastChange = Change.number(index: 6)
+        applied.peers[peer.text] = .init(acked: 0, failed: 0)
+        watch.raise(peer.text, acked: Change.number(index: 7) - 1, rejected: [Change.number(index: 5)])
+        watch.update(applied)
+        #expect(await gate.wait(forIndex: 5).got == 1)
+        #expect(await gate.wait(forIndex: 6).got == 2)
+    }
 }

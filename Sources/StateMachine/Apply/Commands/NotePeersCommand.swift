@@ -119,7 +119,11 @@ extension ApplyContext {
                 peer.parkedCount = max(0, peer.parkedCount - 1)
             }
             if known == nil { try insert(.peers, peer.values) } else { try update(.peers, peer.values) }
-            peerStanding.peers[peer.address] = .init(acked: peer.acked, failed: peer.failed)
+            var rejected: Set<Int64> = peerStanding.peers[peer.address]?.rejected ?? []
+            if !note.parked.isEmpty || !note.unparked.isEmpty {
+                rejected = try database.rejectedChanges(of: peer.address)
+            }
+            peerStanding.peers[peer.address] = .init(acked: peer.acked, failed: peer.failed, rejected: rejected)
             count += 1
         }
         for note in command.subscribers { count += try noteSubscriber(note, at: command.at) }
@@ -196,6 +200,9 @@ private struct ChangeNumber: CommandBody {
 
 /// A change that a peer or a subscriber refused for good.
 public struct ParkedItem: CommandBody {
+    /// How the reason begins when the answer was an error. What a peer skips counts for a quorum, as in v0.6.3.
+    public static let rejection = "answered "
+
     /// Number of the change.
     public var change: Int64
     /// `ChangeKind`, by name.
