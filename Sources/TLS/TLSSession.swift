@@ -21,7 +21,7 @@ final class TLSSession {
     /// The newest context by which the peer was judged.
     private var context: TLSContext
     private let pointer: OpaquePointer
-    private let passage: UnsafeMutablePointer<Passage>
+    private let buffers: UnsafeMutablePointer<CipherBuffers>
     /// Whom this client wants to speak to; nil on a server and between nodes.
     private let host: String?
     /// The certificate that a client or another node showed.
@@ -35,16 +35,16 @@ final class TLSSession {
     init(_ context: TLSContext, host: String?, dialsNode: Bool = false) throws(TLSError) {
         ERR_clear_error()
         guard let pointer = SSL_new(context.pointer) else { throw .failed(OpenSSLErrors.take()) }
-        guard let stream = Passage.makeStream() else {
+        guard let stream = CipherBuffers.makeStream() else {
             SSL_free(pointer)
             throw .failed(OpenSSLErrors.take())
         }
         self.context = context
         self.host = host
         self.pointer = pointer
-        passage = .allocate(capacity: 1)
-        passage.initialize(to: Passage())
-        BIO_set_data(stream, passage)
+        buffers = .allocate(capacity: 1)
+        buffers.initialize(to: CipherBuffers())
+        BIO_set_data(stream, buffers)
         // The connection frees the stream with itself.
         SSL_set_bio(pointer, stream, stream)
         // The head and the body of a record are then fetched in one step.
@@ -63,8 +63,8 @@ final class TLSSession {
 
     deinit {
         SSL_free(pointer)
-        passage.deinitialize(count: 1)
-        passage.deallocate()
+        buffers.deinitialize(count: 1)
+        buffers.deallocate()
     }
 
     /// "TLSv1.2" or "TLSv1.3", once the handshake is done.
@@ -78,11 +78,11 @@ final class TLSSession {
             // A handshake, or an alert instead of one.
             hasHeardTLS = first == 0x16 || first == 0x15
         }
-        Passage.append(bytes, to: &passage.pointee.received)
+        CipherBuffers.append(bytes, to: &buffers.pointee.received)
     }
 
     /// Whether a read may find something. One that finds nothing costs OpenSSL a buffer.
-    var hasInput: Bool { passage.pointee.received != nil || SSL_has_pending(pointer) == 1 }
+    var hasInput: Bool { buffers.pointee.received != nil || SSL_has_pending(pointer) == 1 }
 
     func handshake() -> Step {
         ERR_clear_error()
@@ -119,10 +119,10 @@ final class TLSSession {
     }
 
     /// How much waits to be sent.
-    var outputBytes: Int { passage.pointee.unsent?.readableBytes ?? 0 }
+    var outputBytes: Int { buffers.pointee.unsent?.readableBytes ?? 0 }
 
     /// What has to be sent. Also after a failure, when it is the alert that says why.
-    func takeOutput() -> ByteBuffer? { passage.pointee.unsent.take() }
+    func takeOutput() -> ByteBuffer? { buffers.pointee.unsent.take() }
 
     /// Clearing walks every slot of the queue, also of an empty one.
     private static func clearErrors() { if ERR_peek_error() != 0 { ERR_clear_error() } }

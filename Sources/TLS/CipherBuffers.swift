@@ -5,12 +5,12 @@
 import COpenSSL
 import NIOCore
 
-struct Passage {
+struct CipherBuffers {
     /// nil instead of empty, so that the channel can use its buffer again.
     var received: ByteBuffer?
     var unsent: ByteBuffer?
 
-    /// A stream (BIO) whose data the caller sets to a `Passage` that outlives it; nil when memory is short.
+    /// A stream (BIO) whose data the caller sets to a `CipherBuffers` that outlives it; nil when memory is short.
     static func makeStream() -> OpaquePointer? {
         guard let method, let stream = BIO_new(method) else { return nil }
         BIO_set_init(stream, 1)
@@ -24,8 +24,8 @@ struct Passage {
     /// Made once and never changed or freed, so that every thread may use it.
     nonisolated(unsafe) private static let method: OpaquePointer? = {
         guard let method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "mneme") else { return nil }
-        BIO_meth_set_read(method) { Passage.read($0, into: $1, count: Int($2)) }
-        BIO_meth_set_write(method) { Passage.write($0, from: $1, count: Int($2)) }
+        BIO_meth_set_read(method) { CipherBuffers.read($0, into: $1, count: Int($2)) }
+        BIO_meth_set_write(method) { CipherBuffers.write($0, from: $1, count: Int($2)) }
         // Nothing is held back, so a flush has always succeeded. Zero says of any other control that it is not known.
         BIO_meth_set_ctrl(method) { _, command, _, _ in command == BIO_CTRL_FLUSH ? 1 : 0 }
         return method
@@ -33,10 +33,11 @@ struct Passage {
 
     private static func read(_ stream: OpaquePointer?, into space: UnsafeMutablePointer<CChar>?, count: Int) -> Int32 {
         BIO_clear_flags(stream, BIO_FLAGS_READ | BIO_FLAGS_SHOULD_RETRY)
-        guard let space, count > 0, let passage = BIO_get_data(stream)?.assumingMemoryBound(to: Passage.self) else {
+        guard let space, count > 0, let buffers = BIO_get_data(stream)?.assumingMemoryBound(to: CipherBuffers.self)
+        else {
             return 0
         }
-        guard var bytes = passage.pointee.received.take() else {
+        guard var bytes = buffers.pointee.received.take() else {
             // Zero would mean that the peer has hung up.
             BIO_set_flags(stream, BIO_FLAGS_READ | BIO_FLAGS_SHOULD_RETRY)
             return -1
@@ -47,17 +48,18 @@ struct Passage {
                 .copyMemory(from: UnsafeRawBufferPointer(rebasing: source[..<taken]))
             return taken
         }
-        if bytes.readableBytes > 0 { passage.pointee.received = bytes }
+        if bytes.readableBytes > 0 { buffers.pointee.received = bytes }
         return Int32(taken)
     }
 
     private static func write(_ stream: OpaquePointer?, from start: UnsafePointer<CChar>?, count: Int) -> Int32 {
-        guard let start, count > 0, let passage = BIO_get_data(stream)?.assumingMemoryBound(to: Passage.self) else {
+        guard let start, count > 0, let buffers = BIO_get_data(stream)?.assumingMemoryBound(to: CipherBuffers.self)
+        else {
             return 0
         }
-        var bytes = passage.pointee.unsent.take() ?? ByteBufferAllocator().buffer(capacity: count)
+        var bytes = buffers.pointee.unsent.take() ?? ByteBufferAllocator().buffer(capacity: count)
         bytes.writeBytes(UnsafeRawBufferPointer(start: start, count: count))
-        passage.pointee.unsent = bytes
+        buffers.pointee.unsent = bytes
         return Int32(count)
     }
 }
