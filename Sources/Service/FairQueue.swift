@@ -24,7 +24,7 @@ struct FairQueue<Job> {
             guard let cheapest = entries.indices.min(by: { entries[$0].cost < entries[$1].cost }) else { return nil }
             let passes = cheapest > 0 && (credit > .zero || entries[cheapest].turn.isFinishing)
             let entry = entries.remove(at: passes ? cheapest : 0)
-            credit = passes || entry.turn.isFinishing ? credit - entry.cost : min(credit, .zero) + entry.cost
+            if !entry.turn.isFinishing { credit = passes ? credit - entry.cost : min(credit, .zero) + entry.cost }
             return entry
         }
     }
@@ -37,6 +37,8 @@ struct FairQueue<Job> {
     static var shortCostMax: Duration { .milliseconds(10) }
     /// What a client's first read of a kind is taken to cost.
     static var unknownCost: Duration { .milliseconds(1) }
+    /// Finishing frees memory, so it counts as cheaper than every read but those known to be tiny, which need little.
+    private static var finishingRank: Duration { .microseconds(900) }
     private static var unknownLongCost: Duration { .milliseconds(100) }
     private static var habitsMax: Int { 50_000 }
 
@@ -56,7 +58,7 @@ struct FairQueue<Job> {
     /// - Parameter isLong: the read has given way once, and must not have to again.
     mutating func add(_ job: Job, _ turn: ReadTurn, isLong: Bool = false) {
         let known = habit(turn).flatMap { costs[$0] }
-        var cost = turn.isFinishing ? .zero : known ?? Self.unknownCost
+        var cost = turn.isFinishing ? Self.finishingRank : known ?? Self.unknownCost
         if isLong { cost = known ?? longCosts[turn.name] ?? Self.unknownLongCost }
         let entry = Entry(job: job, turn: turn, cost: cost, isLong: isLong || cost > Self.shortCostMax)
         if entry.isLong { long.entries.append(entry) } else { short.entries.append(entry) }

@@ -68,6 +68,20 @@ import Testing
         #expect((0..<9).map { _ in queue.take()?.job } == [0, 3, 4, 1, 5, 6, 2, 7, 8])
     }
 
+    @Test func `encoding goes before the reads of strangers, and after one that is known to be tiny`() {
+        var queue = FairQueue<UInt64>(longPlaces: 2)
+        let turns = (0..<4).map { number in
+            var turn = ReadTurn(client: Visitor(UInt64(number)))
+            turn.isFinishing = number == 2
+            return turn
+        }
+        queue.note(cost: .microseconds(100), of: turns[3])
+        queue.add(0, turns[0])
+        #expect(queue.take()?.job == 0)
+        for number in 1..<4 { queue.add(UInt64(number), turns[number]) }
+        #expect((1..<4).map { _ in queue.take()?.job } == [3, 2, 1])
+    }
+
     @Test func `a read that is broken off anywhere leaves its connection answering as before`() async throws {
         let contract = try Contract()
         for number in 0..<150 {
