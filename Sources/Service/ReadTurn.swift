@@ -15,7 +15,7 @@ public struct ReadTurn: Sendable {
     public var name: String
     /// A read that has not begun by then is refused; with nil it waits as long as it takes.
     public var deadline: ContinuousClock.Instant?
-    /// The work turns rows that are in memory into an answer. It goes before all but tiny reads, because it frees that memory.
+    /// The work turns rows in memory into an answer. It frees that memory, so it goes before all but tiny reads.
     public var isFinishing = false
 
     public init(client: (any WaitingClient)? = nil, name: String = "", deadline: ContinuousClock.Instant? = nil) {
