@@ -28,6 +28,7 @@ TRYING_PACKAGES := debootstrap systemd-container skopeo umoci procps dnsmasq-bas
 # The cache that the models are fetched into and packed from, or "none".
 PACKED_MODEL ?= .build/packed
 MULTILINGUAL_MODEL := paraphrase-multilingual-MiniLM-L12-v2
+MULTILINGUAL_RERANKER := mmarco-mMiniLMv2-L12-H384-v1
 # Passed on to the run over the mutants.
 MUTANT_ARGUMENTS ?= --trials 3
 
@@ -91,11 +92,11 @@ eval: build model ## ask questions with known answers, for each ranking, before 
 	@.build/release/mneme-eval --serve $(RELEASE) $(ARGUMENTS)
 
 .PHONY: eval-languages
-eval-languages: build ## the same questions in eleven languages and across two, with the multilingual model (476 MB)
-	@$(RELEASE) model fetch $(MULTILINGUAL_MODEL)
+eval-languages: build ## the same questions in eleven languages and across two, with the multilingual models (952 MB)
+	@$(RELEASE) model fetch $(MULTILINGUAL_MODEL) $(MULTILINGUAL_RERANKER)
 	scripts/swift build -c release --product mneme-eval
 	@MNEME_MODEL=$(MULTILINGUAL_MODEL) .build/release/mneme-eval --serve $(RELEASE) --languages \
-	    --modes keyword,vector,default --rounds 0 $(ARGUMENTS)
+	    --modes keyword,vector,default,rerank --rounds 0 $(ARGUMENTS)
 
 harness: build ## build mneme-jepsen, which breaks real clusters, and what it needs
 	scripts/swift build -c release --product mneme-jepsen

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes what the reranker and the embedders other than the default are compared with: the outputs of PyTorch and
+"""Writes what the rerankers and the embedders other than the default are compared with: the outputs of PyTorch and
 `transformers`, and the ids of `sentencepiece`.
 
     pip install --target /tmp/reference torch 'transformers<5' sentencepiece
@@ -40,11 +40,10 @@ def tokenizer(repository):
     return transformers.BertTokenizerFast.from_pretrained(place(repository))
 
 
-def logits(repository):
+def logits(repository, tokens, more_texts=()):
     model = transformers.AutoModelForSequenceClassification.from_pretrained(place(repository))
-    tokens = tokenizer(repository)
     for question in QUESTIONS:
-        for text in TEXTS[: None if question == QUESTIONS[0] else -1]:
+        for text in [*TEXTS, *more_texts] if question == QUESTIONS[0] else TEXTS[:-1]:
             inputs = tokens(question, text, truncation="only_second", max_length=TOKENS_MAX, return_tensors="pt")
             logit = round(model(**inputs).logits.item(), 4)
             yield {"model": repository, "question": question, "text": text, "logit": logit}
@@ -59,7 +58,10 @@ def vectors(repository, texts, ids_of):
 
 
 def rows():
-    yield from logits("cross-encoder/ms-marco-MiniLM-L6-v2")
+    repository = "cross-encoder/ms-marco-MiniLM-L6-v2"
+    yield from logits(repository, tokenizer(repository))
+    repository = "cross-encoder/mmarco-mMiniLMv2-L12-H384-v1"
+    yield from logits(repository, transformers.AutoTokenizer.from_pretrained(place(repository)), LANGUAGES[:-1])
     for repository, texts in [
         ("sentence-transformers/all-MiniLM-L12-v2", TEXTS[:3]),
         ("intfloat/e5-small-v2", ["query: " + QUESTIONS[0], "passage: " + TEXTS[0], "passage: " + TEXTS[1]]),

@@ -66,7 +66,7 @@ public struct KnownModel: Hashable, Sendable {
 }
 
 extension KnownModel {
-    public static let all = [defaultEmbedder, miniLML12, e5Small, multilingual, defaultReranker]
+    public static let all = [defaultEmbedder, miniLML12, e5Small, multilingual, defaultReranker, multilingualReranker]
 
     public static let defaultEmbedder = KnownModel(
         owner: "sentence-transformers", name: "all-MiniLM-L6-v2", revision: "1110a243fdf4706b3f48f1d95db1a4f5529b4d41",
@@ -87,15 +87,23 @@ extension KnownModel {
     static let multilingual = KnownModel(
         owner: "sentence-transformers", name: "paraphrase-multilingual-MiniLM-L12-v2",
         revision: "e8f8c211226b894fcb81acc59f3b34ba3efd5f42", role: .embedder, summary: "50 languages, 12 layers",
-        vocabulary: File(
-            name: "sentencepiece.bpe.model", byteCount: 5_069_051,
-            sha256: "cfc8146abe2a0488e9e2a0c56de7952f7c11ab059eca145a0a727afce0db2865"),
+        vocabulary: multilingualVocabulary,
         weights: weights(470_641_600, "eaa086f0ffee582aeb45b36e34cdd1fe2d6de2bef61f8a559a1bbc9bd955917b"))
 
     public static let defaultReranker = KnownModel(
         owner: "cross-encoder", name: "ms-marco-MiniLM-L6-v2", revision: "233902d25c440f23af6f7d6e94d2946bac0bee0a",
         role: .reranker, summary: "English; reads the best candidates of a recall",
         weights: weights(90_870_598, "821d1aa69520101d6e0737f78a042ae25b19e5cb9160701909d10434f4aeb0ae"))
+
+    public static let multilingualReranker = KnownModel(
+        owner: "cross-encoder", name: "mmarco-mMiniLMv2-L12-H384-v1",
+        revision: "1427fd652930e4ba29e8149678df786c240d8825", role: .reranker,
+        summary: "many languages; reads the best candidates of a recall", vocabulary: multilingualVocabulary,
+        weights: weights(470_592_698, "5daeca2481a76b5976a2bdc32f0a78532b6716da4f8cd3ff59460ef8d2f359b4"))
+
+    static let multilingualVocabulary = File(
+        name: "sentencepiece.bpe.model", byteCount: 5_069_051,
+        sha256: "cfc8146abe2a0488e9e2a0c56de7952f7c11ab059eca145a0a727afce0db2865")
 
     public static let englishVocabulary = File(
         name: "vocab.txt", byteCount: 231_508,

@@ -147,6 +147,6 @@ extension MiniLMModel {
     private func normalize(
         _ state: UnsafeMutablePointer<Float>, plus change: UnsafePointer<Float>, _ rows: Int, by norm: Norm
     ) {
-        kernels.add_normalize(state, change, rows, width, norm.gain, norm.shift, MiniLMModel.epsilon, state)
+        kernels.add_normalize(state, change, rows, width, norm.gain, norm.shift, epsilon, state)
     }
 }

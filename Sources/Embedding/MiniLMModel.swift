@@ -14,7 +14,22 @@ final class MiniLMModel: @unchecked Sendable {
     static let innerWidth = 1536
     /// The model knows 512 positions; no text has more tokens than this.
     static let positionCount = WordPiece.tokensMax
-    static let epsilon: Float = 1e-12
+
+    /// What differs between the networks that the models were distilled from.
+    struct Family {
+        /// Stands before the name of every tensor.
+        var prefix = ""
+        /// The file's row for the first token of a text.
+        var firstPosition = 0
+        var segmentCount = 2
+        /// Is added to the variance in a layer norm.
+        var epsilon: Float = 1e-12
+
+        static let bert = Family()
+        static let bertWithHead = Family(prefix: "bert.")
+        /// RoBERTa counts positions from behind its padding token, and marks no segments.
+        static let robertaWithHead = Family(prefix: "roberta.", firstPosition: 2, segmentCount: 1, epsilon: 1e-5)
+    }
 
     /// A fully connected step.
     struct Linear {
@@ -43,6 +58,7 @@ final class MiniLMModel: @unchecked Sendable {
     /// What multiplies by the matrices; nil: `kernels` does, in floats.
     let integers: mneme_integer_kernels?
     let vocabularyCount: Int
+    let epsilon: Float
     let words: UnsafeRawBufferPointer
     /// Position and segment vectors, added up: all positions of segment 0, then all of segment 1.
     let positions: UnsafePointer<Float>
@@ -51,24 +67,23 @@ final class MiniLMModel: @unchecked Sendable {
     private let file: ModelFile
     private let arena: FloatArena
 
-    /// - Parameters:
-    ///   - prefix: stands before the name of every tensor, as `bert.` does in a file with a head on top.
-    ///   - tokenCount: every id of the tokeniser is below it.
+    /// - Parameter tokenCount: every id of the tokeniser is below it.
     init(
-        file: ModelFile, prefix: String = "", tokenCount: Int, kernels: mneme_kernels,
+        file: ModelFile, family: Family = .bert, tokenCount: Int, kernels: mneme_kernels,
         integers: mneme_integer_kernels? = nil
     ) throws(EmbeddingError) {
-        let wordsName = prefix + "embeddings.word_embeddings.weight"
+        let wordsName = family.prefix + "embeddings.word_embeddings.weight"
         // Some models have more rows than their tokeniser has tokens. No file has room for more than the upper bound.
         let rows = file.shape(of: wordsName)?.first ?? 0
         vocabularyCount = max(tokenCount, min(rows, ModelFile.byteCountMax))
         words = try file.bytes(of: wordsName, shape: [vocabularyCount, MiniLMModel.width])
-        let loader = MiniLMLoader(file: file, prefix: prefix, integers: integers)
+        let loader = MiniLMLoader(file: file, family: family, integers: integers)
         positions = try loader.positions()
         inputNorm = try loader.norm("embeddings.LayerNorm")
         var layers: [Layer] = []
         for index in 0..<loader.layerCount { layers.append(try loader.layer(index)) }
         self.layers = layers
+        epsilon = family.epsilon
         self.kernels = kernels
         self.integers = integers
         self.file = file
@@ -88,14 +103,15 @@ private struct MiniLMLoader {
     let layerCount: Int
     let arena: FloatArena
     private let file: ModelFile
-    private let prefix: String
+    private let family: MiniLMModel.Family
     private let integers: mneme_integer_kernels?
     private let width = MiniLMModel.width
     private let inner = MiniLMModel.innerWidth
 
-    init(file: ModelFile, prefix: String, integers: mneme_integer_kernels?) {
+    init(file: ModelFile, family: MiniLMModel.Family, integers: mneme_integer_kernels?) {
         self.file = file
-        self.prefix = prefix
+        self.family = family
+        let prefix = family.prefix
         self.integers = integers
         // A file without any layer is refused when the first one is read.
         layerCount =
@@ -129,13 +145,14 @@ private struct MiniLMLoader {
     }
 
     func positions() throws(EmbeddingError) -> UnsafePointer<Float> {
-        let positions = try tensor("embeddings.position_embeddings.weight", [512, width])
-        let segments = try tensor("embeddings.token_type_embeddings.weight", [2, width])
+        let positions = try tensor("embeddings.position_embeddings.weight", [family.firstPosition + 512, width])
+        let segments = try tensor("embeddings.token_type_embeddings.weight", [family.segmentCount, width])
+        let (first, lastSegment) = (family.firstPosition * width, (family.segmentCount - 1) * width)
         let count = MiniLMModel.positionCount * width
         let sums = arena.take(2 * count)
         for index in 0..<count {
-            sums[index] = positions[index] + segments[index % width]
-            sums[count + index] = positions[index] + segments[width + index % width]
+            sums[index] = positions[first + index] + segments[index % width]
+            sums[count + index] = positions[first + index] + segments[lastSegment + index % width]
         }
         return UnsafePointer(sums)
     }
@@ -157,7 +174,7 @@ private struct MiniLMLoader {
     }
 
     private func tensor(_ name: String, _ shape: [Int]) throws(EmbeddingError) -> [Float] {
-        try file.tensor(prefix + name, shape: shape)
+        try file.tensor(family.prefix + name, shape: shape)
     }
 
     /// The room of a packed matrix, in floats.

@@ -23,49 +23,62 @@ public final class TextReranker: Sendable {
     public let name: String
     /// The instruction set and the kind of numbers, for the log.
     public let kernelName: String
+    /// Whether it reads other languages than English.
+    public let isMultilingual: Bool
 
-    private let tokenizer: WordPiece
+    private let tokenizer: any Tokenizer
     private let model: MiniLMModel
     /// The pooler, packed, and the classifier.
     private let head: (weights: [Float], bias: [Float], output: [Float], outputBias: Float)
     private let scratches = ScratchPool(idleMax: 4)
 
-    /// - Parameter directory: holds `model.safetensors` and `vocab.txt`.
+    /// - Parameter directory: holds `model.safetensors` and the vocabulary that belongs to it.
     /// - Throws: names the file that is missing or wrong.
     public convenience init(directory: String) throws(EmbeddingError) {
-        try self.init(
-            file: ModelFile(path: "\(directory)/\(TextEmbedder.weightsName)"),
-            tokenizer: WordPiece(directory: directory), integers: IntegerKernels.chosen()?.coarse)
+        let file = try ModelFile(path: "\(directory)/\(TextEmbedder.weightsName)")
+        let tokenizer: any Tokenizer =
+            try TextReranker.isRoberta(file)
+            ? SentencePiece(file: KnownModel.multilingualVocabulary.mapped(in: directory))
+            : WordPiece(directory: directory)
+        try self.init(file: file, tokenizer: tokenizer, integers: IntegerKernels.chosen()?.coarse)
     }
 
     /// - Parameter integers: nil computes in floats, which tests hold the integers to.
-    init(file: ModelFile, tokenizer: WordPiece, integers: IntegerKernels?) throws(EmbeddingError) {
+    init(file: ModelFile, tokenizer: any Tokenizer, integers: IntegerKernels?) throws(EmbeddingError) {
         let width = MiniLMModel.width
-        guard file.shape(of: "classifier.weight") != nil else {
-            throw EmbeddingError(file: file.path, message: "is no reranker: it has no tensor `classifier.weight`")
+        isMultilingual = TextReranker.isRoberta(file)
+        let (dense, output) =
+            isMultilingual ? ("classifier.dense", "classifier.out_proj") : ("bert.pooler.dense", "classifier")
+        guard file.shape(of: "\(output).weight") != nil else {
+            throw EmbeddingError(file: file.path, message: "is no reranker: it has no tensor `\(output).weight`")
         }
-        let pooler = try file.tensor("bert.pooler.dense.weight", shape: [width, width])
+        let pooler = try file.tensor("\(dense).weight", shape: [width, width])
         var packed = pooler
         mneme_pack_weights(pooler, width, width, &packed)
         head = (
-            weights: packed, bias: try file.tensor("bert.pooler.dense.bias", shape: [width]),
-            output: try file.tensor("classifier.weight", shape: [1, width]),
-            outputBias: try file.tensor("classifier.bias", shape: [1])[0]
+            weights: packed, bias: try file.tensor("\(dense).bias", shape: [width]),
+            output: try file.tensor("\(output).weight", shape: [1, width]),
+            outputBias: try file.tensor("\(output).bias", shape: [1])[0]
         )
         model = try MiniLMModel(
-            file: file, prefix: "bert.", tokenCount: tokenizer.vocabularyCount,
-            kernels: (integers?.floats ?? .fastest).table, integers: integers?.table)
+            file: file, family: isMultilingual ? .robertaWithHead : .bertWithHead,
+            tokenCount: tokenizer.vocabularyCount, kernels: (integers?.floats ?? .fastest).table,
+            integers: integers?.table)
         let hash = try file.contentHash().hexadecimal
         name = KnownModel.all.first { $0.weights.sha256 == hash }?.repository ?? "custom@\(hash.prefix(8))"
         kernelName = model.kernelName
         self.tokenizer = tokenizer
     }
 
+    private static func isRoberta(_ file: ModelFile) -> Bool { file.shape(of: "classifier.out_proj.weight") != nil }
+
     /// Scores the texts in their order, short ones several in a pass. A score does not depend on the other texts.
     /// - Parameter take: gets the logits of one pass, from about -11 for no answer to 11 for a sure one, and returns
     ///   whether to go on. Question and text together are read up to 256 tokens.
     public func score(_ texts: [String], for question: String, take: ([Float]) -> Bool) {
-        let first = TextReranker.cut(tokenizer.ids(of: question), to: TextReranker.questionTokensMax)
+        let asked = TextReranker.cut(tokenizer.ids(of: question), to: TextReranker.questionTokensMax)
+        // RoBERTa has two separators between the question and the text, where BERT has one.
+        let first = isMultilingual ? asked + asked.suffix(1) : asked
         let pairs = texts.lazy.map { [tokenizer] text in
             TextReranker.cut(first + tokenizer.ids(of: text).dropFirst(), to: WordPiece.tokensMax)
         }

@@ -16,16 +16,22 @@ import Darwin
 /// What reads a question together with texts. Calls take milliseconds for each text, and may come from several threads.
 public protocol TextReranking: Sendable {
     var name: String { get }
+    /// Whether it reads other languages than English.
+    var isMultilingual: Bool { get }
     /// - Parameter take: gets the logits of the next few texts, in their order, and returns whether to go on.
     func score(_ texts: [String], for question: String, take: ([Float]) -> Bool)
+}
+
+extension TextReranking {
+    public var isMultilingual: Bool { false }
 }
 
 public final class RerankingService: Sendable {
     public struct Options: Hashable, Sendable {
         /// Whether a recall that does not say is reranked.
         public var isDefault = true
-        /// It is not while a multilingual model answers, because an English reranker would undo what that finds in other
-        /// languages.
+        /// It is not while a multilingual model answers and the reranker knows English only, because it would undo what
+        /// that model finds in other languages.
         public var yieldsToMultilingual = false
         /// So many of the best candidates are read.
         public var candidatesMax = 30
@@ -39,23 +45,33 @@ public final class RerankingService: Sendable {
     }
 
     let options: Options
-    private let reranker: any TextReranking
+    private let usual: any TextReranking
+    /// For what may not be English; nil: no reranker knows other languages.
+    private let multilingual: (any TextReranking)?
     private let pool: NIOThreadPool
     private let waitingCount = Mutex(0)
 
-    public init(_ reranker: any TextReranking, options: Options = Options()) {
-        self.reranker = reranker
+    /// - Parameter multilingual: a second reranker, for questions and memories that may not be in English.
+    public init(_ reranker: any TextReranking, multilingual: (any TextReranking)? = nil, options: Options = Options()) {
+        usual = reranker
+        self.multilingual = multilingual ?? (reranker.isMultilingual ? reranker : nil)
         self.options = options
         pool = NIOThreadPool(numberOfThreads: options.threads)
         pool.start()
     }
 
-    public var name: String { reranker.name }
+    public var name: String { usual.name }
+
+    var knowsOtherLanguages: Bool { multilingual != nil }
 
     public func stop() async throws { try await pool.shutdownGracefully() }
 
+    /// - Parameter inOtherLanguage: the question or the texts may not be in English.
     /// - Returns: the logits of the first texts, as many as were read within `budget`.
-    func logits(of texts: [String], for question: String, within budget: Duration) async -> [Float] {
+    func logits(
+        of texts: [String], for question: String, inOtherLanguage: Bool = false, within budget: Duration
+    ) async -> [Float] {
+        let reranker = inOtherLanguage ? multilingual ?? usual : usual
         let mayWait = waitingCount.withLock { count in
             guard count < options.waitingMax else { return false }
             count += 1
@@ -65,7 +81,7 @@ public final class RerankingService: Sendable {
         let deadline = ContinuousClock.now + budget
         let (passes, sink) = AsyncStream<[Float]>.makeStream()
         pool.submit { state in
-            if case .active = state { self.read(texts, for: question, into: sink) }
+            if case .active = state { Self.read(texts, for: question, by: reranker, into: sink) }
             self.waitingCount.withLock { $0 -= 1 }
             sink.finish()
         }
@@ -79,7 +95,10 @@ public final class RerankingService: Sendable {
         return logits
     }
 
-    private func read(_ texts: [String], for question: String, into sink: AsyncStream<[Float]>.Continuation) {
+    private static func read(
+        _ texts: [String], for question: String, by reranker: any TextReranking,
+        into sink: AsyncStream<[Float]>.Continuation
+    ) {
         func deliver(_ logits: [Float]) -> Bool {
             if case .terminated = sink.yield(logits) { false } else { true }
         }

@@ -68,14 +68,14 @@ struct ModelCommand: AsyncParsableCommand {
         }
 
         private func advice(_ model: KnownModel, _ folder: String) -> String {
-            if directory == nil, model == .defaultEmbedder || model == .defaultReranker {
+            if directory == nil, model == .defaultEmbedder || model.role == .reranker {
                 return "nodes use it from their next start"
             }
-            if directory == nil, model.role == .embedder {
+            if directory == nil {
                 return "use it with: mneme model use \(model.name), or mneme serve --model \(model.name)"
             }
             let flag = model.role == .reranker ? "--rerank-model" : "--model"
-            return "use it with: mneme serve \(flag) \(directory == nil ? model.name : folder.shellWord)"
+            return "use it with: mneme serve \(flag) \(folder.shellWord)"
         }
     }
 

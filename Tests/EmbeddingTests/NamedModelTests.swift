@@ -17,6 +17,7 @@ import Testing
     }
 
     private static let embedders = [KnownModel.miniLML12, .e5Small, .multilingual].filter { folder($0) != nil }
+    private static let rerankers = [KnownModel.defaultReranker, .multilingualReranker].filter { folder($0) != nil }
 
     @Test func `a model is found by its name as people type or paste it`() {
         for text in [
@@ -27,22 +28,26 @@ import Testing
         for text in ["", "e5", "other/e5-small-v2", "../e5-small-v2"] { #expect(KnownModel.named(text) == nil) }
     }
 
-    @Test(.enabled(if: folder(.defaultReranker) != nil, ModelDirectory.explanation))
-    func `the reranker's logits are those of PyTorch: within 0.001 in floats, within 0.2 in integers`() throws {
-        let folder = try #require(Self.folder(.defaultReranker))
-        let (file, tokenizer) = try (ModelFile(path: folder + "/model.safetensors"), WordPiece(directory: folder))
-        let rows = try Self.rows(.defaultReranker)
-        #expect(rows.count == 16)
+    @Test(.enabled(if: !rerankers.isEmpty, ModelDirectory.explanation), .serialized, arguments: rerankers)
+    func `a reranker's logits are those of PyTorch: within 0.001 in floats, close in integers`(model: KnownModel) throws
+    {
+        let folder = try #require(Self.folder(model))
+        let file = try ModelFile(path: folder + "/model.safetensors")
+        let tokenizer: any Tokenizer =
+            try model.isMultilingual
+            ? SentencePiece(file: model.vocabulary.mapped(in: folder)) : WordPiece(directory: folder)
+        let rows = try Self.rows(model)
+        #expect(rows.count >= 16)
         for integers in [nil] + IntegerKernels.available.map({ Optional($0.coarse) }) {
             let reranker = try TextReranker(file: file, tokenizer: tokenizer, integers: integers)
-            #expect(reranker.name == "cross-encoder/ms-marco-MiniLM-L6-v2")
+            #expect(reranker.name == model.repository && reranker.isMultilingual == model.isMultilingual)
             var worst = 0.0
             for row in rows {
                 let logit = reranker.logits([row["text"]?.stringValue ?? ""], row["question"]?.stringValue ?? "")[0]
                 worst = max(worst, abs(Double(logit) - (try #require(row["logit"]?.doubleValue))))
             }
             print("greatest error of a logit: \(worst), with \(integers?.name ?? "floats")")
-            #expect(worst < (integers == nil ? 0.001 : 0.2))
+            #expect(worst < (integers == nil ? 0.001 : model.isMultilingual ? 0.5 : 0.2))
         }
     }
 

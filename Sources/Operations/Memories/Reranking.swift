@@ -100,12 +100,15 @@ extension MemoryOperations {
     func reranker(for query: RecallQuery, asked: Bool?) throws(OperationError) -> RerankingService? {
         if asked == true, query.ranking == .compat { throw .invalid("rerank does not go with ranking=compat") }
         guard let reranking, query.limit > 0 else { return nil }
-        let isUsual = reranking.options.isDefault && query.ranking == .default && Self.mayBeEnglish(query.context)
-        let isMultilingual = vectorModel.flatMap { KnownModel.tagged($0.tag) }?.isMultilingual == true
-        return asked ?? (isUsual && !(isMultilingual && reranking.options.yieldsToMultilingual)) ? reranking : nil
+        let isLegible =
+            reranking.knowsOtherLanguages
+            || (Self.mayBeEnglish(query.context) && !(hasMultilingualModel && reranking.options.yieldsToMultilingual))
+        return asked ?? (reranking.options.isDefault && query.ranking == .default && isLegible) ? reranking : nil
     }
 
-    /// The reranker knows English only, and makes noise of other scripts.
+    private var hasMultilingualModel: Bool { vectorModel.flatMap { KnownModel.tagged($0.tag) }?.isMultilingual == true }
+
+    /// The usual reranker knows English only, and makes noise of other scripts.
     private static func mayBeEnglish(_ text: String) -> Bool {
         let letters = text.unicodeScalars.prefix(1_000).filter(\.properties.isAlphabetic)
         return 2 * letters.count(where: \.isASCII) >= letters.count
@@ -126,7 +129,11 @@ extension MemoryOperations {
         }
         // Half of the time that the caller has left is kept for the answer.
         let budget = Duration.milliseconds(caller.milliseconds(atMost: 2 * reranker.options.budgetMilliseconds)) / 2
-        let logits = texts.isEmpty ? [] : await reranker.logits(of: texts, for: query.context, within: budget)
+        let inOtherLanguage = hasMultilingualModel || !Self.mayBeEnglish(query.context)
+        let logits =
+            texts.isEmpty
+            ? []
+            : await reranker.logits(of: texts, for: query.context, inOtherLanguage: inOtherLanguage, within: budget)
         // The key may have been revoked meanwhile.
         try readmit(caller)
         return RecallAnswer(

@@ -37,25 +37,41 @@ public struct RerankerChoice: Hashable, Sendable {
         let said = try use ?? Self.use(in: environment)
         let model = embedder as? TextEmbedder
         guard said != .off, said != nil || directory != nil || model != nil else { return nil }
-        let usual = KnownModel.defaultReranker
-        guard let path = directory ?? ModelFolders(environment: environment).installed(usual) else {
-            let advice = "`mneme model fetch \(usual.name)` fetches one"
+        let folders = ModelFolders(environment: environment)
+        let rerankers =
+            try directory.map { [try Self.load(from: $0, logger)] }
+            ?? [KnownModel.defaultReranker, .multilingualReranker].compactMap { known in
+                try folders.installed(known).map { try Self.load(from: $0, expecting: known, logger) }
+            }
+        guard let usual = rerankers.first else {
+            let advice = "`mneme model fetch \(KnownModel.defaultReranker.name)` fetches one"
             guard said == nil else {
                 throw ModelProblem("reranking was asked for, but there is no reranker; \(advice)")
             }
             logger.info("there is no reranker; \(advice)")
             return nil
         }
-        let reranker = try TextReranker(directory: path)
-        if directory == nil, reranker.name != usual.repository { throw ModelProblem(otherWeightsThan: usual, in: path) }
         var options = options
         options.isDefault = said != .request
         options.yieldsToMultilingual = said == nil
-        let isOn = said.map { $0 == .on } ?? (model?.known?.isMultilingual != true)
-        logger.info(
-            "reranker \(reranker.name) from \(path), \(reranker.kernelName), \(isOn ? "on" : "on request")"
-        )
-        return RerankingService(reranker, options: options)
+        let multilingual = rerankers.first(where: \.isMultilingual)
+        if said == nil, multilingual == nil, model?.known?.isMultilingual == true {
+            let fetch = "mneme model fetch \(KnownModel.multilingualReranker.name)"
+            logger.info(
+                "the reranker knows English only and reads on request; `\(fetch)` fetches one for other languages")
+        }
+        return RerankingService(usual, multilingual: multilingual, options: options)
+    }
+
+    private static func load(
+        from path: String, expecting known: KnownModel? = nil, _ logger: Logger
+    ) throws
+        -> TextReranker
+    {
+        let reranker = try TextReranker(directory: path)
+        if let known, reranker.name != known.repository { throw ModelProblem(otherWeightsThan: known, in: path) }
+        logger.info("reranker \(reranker.name) from \(path), \(reranker.kernelName)")
+        return reranker
     }
 
     private static func use(in environment: [String: String]) throws(ModelProblem) -> Use? {

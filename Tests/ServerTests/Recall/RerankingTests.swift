@@ -14,13 +14,17 @@ import Testing
 /// A text's logit is the number in it.
 private final class NumberReranker: TextReranking {
     let name = "numbers"
+    let isMultilingual: Bool
     let seen = Mutex<[String]>([])
     /// After so many texts of a recall it waits to be let go.
     let holdsAfter: Int?
     let gate = DispatchSemaphore(value: 0)
     let (held, onHold) = AsyncStream<Void>.makeStream()
 
-    init(holdsAfter: Int? = nil) { self.holdsAfter = holdsAfter }
+    init(holdsAfter: Int? = nil, isMultilingual: Bool = false) {
+        self.holdsAfter = holdsAfter
+        self.isMultilingual = isMultilingual
+    }
 
     func score(_ texts: [String], for question: String, take: ([Float]) -> Bool) {
         for (index, text) in texts.enumerated() {
@@ -40,13 +44,14 @@ private final class NumberReranker: TextReranking {
     private static let recall = "GET recall?context=sea&namespace=ops"
 
     private static func run(
-        _ reranker: NumberReranker = NumberReranker(), _ change: (inout RerankingService.Options) -> Void = { _ in },
+        _ reranker: NumberReranker = NumberReranker(), multilingual: NumberReranker? = nil,
+        _ change: (inout RerankingService.Options) -> Void = { _ in },
         body: (KeyedNode) async throws -> Void
     ) async throws {
         var options = RerankingService.Options()
         options.budgetMilliseconds = 60_000
         change(&options)
-        let reranking = RerankingService(reranker, options: options)
+        let reranking = RerankingService(reranker, multilingual: multilingual, options: options)
         var node = try KeyedNode()
         node.api = MemoryAPI(MemoryOperations(service: node.service, reranking: reranking))
         await node.expect(201, "POST " + KeyedNode.keys, KeyedNode.body("root", "admin:**"), by: nil)
@@ -163,6 +168,26 @@ private final class NumberReranker: TextReranking {
                 "'context':'sea','ranking':'compat'", "'context':'sea','ranking':'keyword'", "'context':'где это sea'",
             ] {
                 #expect(await node.expect(200, "POST recall", "{\(more)}", by: "a")["mode"] == "keyword", "\(more)")
+            }
+        }
+    }
+
+    @Test func `a question in another script goes to the reranker that knows it`() async throws {
+        let (english, multilingual) = (NumberReranker(), NumberReranker(isMultilingual: true))
+        try await Self.run(english, multilingual: multilingual) { node in
+            for (context, counts) in [("где это sea", [0, 6]), ("where is the sea", [6, 6])] {
+                let answer = await node.expect(200, "POST recall", "{'context':'\(context)'}", by: "a")
+                #expect(answer["mode"] == "keyword+rerank")
+                #expect([english, multilingual].map { $0.seen.withLock { $0.count } } == counts)
+            }
+        }
+    }
+
+    @Test func `an MCP tool quotes the passage when asked to`() async throws {
+        try await Self.run { node in
+            for quotes in [true, false] {
+                let call = "'name':'memory_recall','arguments':{'context':'sea','snippet':\(quotes)}"
+                #expect(await node.rpc("tools/call", call, by: "a").text.contains("snippet") == quotes)
             }
         }
     }
