@@ -35,6 +35,8 @@ import Testing
         "in the last week of June 2023": "2023-06-22..2023-06-30", "before May 2023": "..2023-04-30",
         "since 2024": "2024-01-01..", "the week before 9 June 2023": "2023-06-02..2023-06-09",
         "between 28 December and 3 January 2023": "2022-12-28..2023-01-03",
+        "between 3 and 9 May 2023": "2023-05-03..2023-05-09",
+        "from the 3rd to the 9th of May 2023": "2023-05-03..2023-05-09",
         "between May and July 2023": "2023-05-01..2023-07-31",
         "from May to July 2023": "2023-05-01..2023-07-31", "since May": "2025-05-01..",
         "between 2020 and 2022": "2020-01-01..2022-12-31", "from 2020 to 2022": "2020-01-01..2022-12-31",
