@@ -1,6 +1,6 @@
 /// Brings a v0.6.3 database or export into a cluster, batch by batch.
 ///
-/// Each batch is one command whose idempotency key derives from the run and the content, so a retry takes effect once.
+/// Each batch is one command whose idempotency key names the run and its place in it, so a retry takes effect once.
 /// A new run has new keys and therefore restores what was deleted since. The import stops at the first failed batch.
 import Client
 import ClusterTools
@@ -38,7 +38,9 @@ public struct Importer: Sendable {
     }
     /// Where a row names a memory.
     private static let references = ["source_id", "target_id", "entity_id", "standard_id", "memory_id"]
-    private static let rowsMax = 200
+    /// As many as a node takes. Each batch is a transaction, which rewrites a page of every index for nearly each row of
+    /// a small one.
+    private static let rowsMax = 1_000
     private static let bytesMax = 1 << 20
     fileprivate static let linesMax = 1_000
 
@@ -77,8 +79,9 @@ public struct Importer: Sendable {
                 let rows = try source.next(table, limit: Self.rowsMax)
                 if rows.isEmpty { break }
                 for batch in Self.batches(Self.renamed(rows, merged)) {
-                    for (id, into) in try await send(table, batch, run, &report) { merged[Array(id.utf8)] = into }
-                    sent += batch.count
+                    let key = "import-\(run)-\(table.rawValue)-\(sent)"
+                    for (id, into) in try await send(table, batch, key: key, &report) { merged[Array(id.utf8)] = into }
+                    sent += batch.rowCount
                     progress(table.rawValue, sent, total)
                 }
             }
@@ -100,31 +103,37 @@ public struct Importer: Sendable {
         }
     }
 
+    /// Rows as the body of one request.
+    private struct Batch {
+        var rowCount = 0
+        /// Separated by commas.
+        var rows: [UInt8] = []
+    }
+
     /// No batch is larger than a request may be.
-    private static func batches(_ rows: [JSONValue]) -> [[JSONValue]] {
-        var batches: [[JSONValue]] = []
-        var current: [JSONValue] = []
-        var bytes = 0
+    private static func batches(_ rows: [JSONValue]) -> [Batch] {
+        var batches: [Batch] = []
+        var current = Batch()
         for row in rows {
-            let size = row.encoded().count
-            if !current.isEmpty, bytes + size > bytesMax {
+            let bytes = row.encoded()
+            if current.rowCount > 0, current.rows.count + bytes.count > bytesMax {
                 batches.append(current)
-                (current, bytes) = ([], 0)
+                current = Batch()
             }
-            current.append(row)
-            bytes += size
+            if current.rowCount > 0 { current.rows.append(UInt8(ascii: ",")) }
+            current.rows += bytes
+            current.rowCount += 1
         }
-        return current.isEmpty ? batches : batches + [current]
+        return current.rowCount == 0 ? batches : batches + [current]
     }
 
     /// - Returns: ids that live on under others.
     private func send(
-        _ table: ImportTable, _ rows: [JSONValue], _ run: String, _ report: inout Report
+        _ table: ImportTable, _ batch: Batch, key: String, _ report: inout Report
     ) async throws(ToolError) -> [(String, String)] {
-        var members: [(String, JSONValue)] = [(table.rawValue, .array(rows))]
-        if let onConflict { members.append(("on_conflict", .string(onConflict))) }
-        let body = JSONValue.object(JSONObject(members)).encoded()
-        let key = "import-\(run)-\(Self.name(of: body))"
+        var body = Array(#"{"\#(table.rawValue)":["#.utf8) + batch.rows + "]".utf8
+        if let onConflict { body += Array(#","on_conflict":"#.utf8) + JSONValue.string(onConflict).encoded() }
+        body += "}".utf8
         let request = ClientRequest(method: "POST", target: "/cluster/v1/import", body: body, idempotencyKey: key)
         let answer: MemoryClient.Answer
         do {
@@ -149,17 +158,6 @@ public struct Importer: Sendable {
         } catch {
             throw ToolError("\(answer.endpoint) answers what is no JSON: \(error)")
         }
-    }
-
-    /// 128 bits that are the same for the same content (Fowler–Noll–Vo, twice with different beginnings). The server
-    /// compares a proper digest as well.
-    private static func name(of bytes: [UInt8]) -> String {
-        var words: [UInt64] = [0xcbf2_9ce4_8422_2325, 0x6c62_272e_07bb_0142]
-        for byte in bytes {
-            for place in words.indices { words[place] = (words[place] ^ UInt64(byte)) &* 0x100_0000_01b3 }
-            words[1] = words[1] &+ words[0]
-        }
-        return words.map { String($0, radix: 16) }.joined(separator: "-")
     }
 }
 

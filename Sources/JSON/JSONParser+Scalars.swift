@@ -24,7 +24,7 @@ extension JSONParser {
 
     private func validated(_ range: Range<Int>) throws(Failure) -> String {
         let slice = UnsafeBufferPointer(rebasing: buffer[range])
-        guard let text = String(validating: slice, as: UTF8.self) else {
+        guard let text = String(checkingUTF8: slice) else {
             throw Failure(kind: .invalidUTF8, offset: range.lowerBound + JSONParser.validPrefixLength(slice))
         }
         return text

@@ -1,6 +1,7 @@
 /// Bytes of commands, outcomes and digests: little-endian integers, LEB128 lengths, length-prefixed UTF-8.
 ///
 /// The bytes may be hostile, so reading them must neither crash nor allocate more than they hold.
+import JSON
 
 /// Bytes that are not a valid encoding.
 public struct CodecError: Error, Hashable, Sendable, CustomStringConvertible {
@@ -151,7 +152,7 @@ struct ByteReader {
 
     mutating func text(_ what: String, max: Int) throws(CodecError) -> String {
         let count = try length(what, max: max)
-        guard let value = String(validating: bytes[offset..<(offset + count)], as: UTF8.self) else {
+        guard let value = bytes[offset..<(offset + count)].withUnsafeBufferPointer(String.init(checkingUTF8:)) else {
             throw failure("\(what): not valid UTF-8")
         }
         offset += count
