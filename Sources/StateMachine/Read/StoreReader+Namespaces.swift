@@ -35,9 +35,10 @@ extension StoreReader {
         try liveCounts(prefix: nil, now: now)
     }
 
-    /// All rows by one narrow index, less the expired ones by another: the rows themselves are not touched.
+    /// All rows, less the expired ones by their index: the rows themselves are not touched.
     private func liveCounts(prefix: String?, now: String) throws(StoreError) -> [StoreStats.NamespaceCount] {
-        var counts = try counts(prefix: prefix, expiredAt: nil)
+        var counts =
+            if let kept = keptCounts(prefix: prefix) { kept } else { try self.counts(prefix: prefix, expiredAt: nil) }
         let expired = Dictionary(
             try self.counts(prefix: prefix, expiredAt: now).map { (Array($0.namespace.utf8), $0.count) },
             uniquingKeysWith: +)
@@ -49,6 +50,18 @@ extension StoreReader {
             $0.count == $1.count
                 ? $0.namespace.utf8.lexicographicallyPrecedes($1.namespace.utf8) : $0.count > $1.count
         }
+    }
+
+    /// The counts that recall keeps in memory, which cost nothing for each row.
+    /// - Returns: nil if they are of another moment than this reader's snapshot, or scopes would have to be looked at.
+    private func keptCounts(prefix: String?) -> [StoreStats.NamespaceCount]? {
+        let (kept, keptIndex) = index.state.withLock { ($0.directory.namespaces, $0.appliedIndex) }
+        guard position == nil, keptIndex == appliedIndex else { return nil }
+        func isBelow(_ name: String) -> Bool {
+            prefix.map { name.hasSameBytes(as: $0) || name.utf8.starts(with: ($0 + "/").utf8) } ?? true
+        }
+        return kept.filter { $0.rows > 0 && isBelow($0.name) && reaches($0.name) }
+            .map { StoreStats.NamespaceCount(namespace: $0.name, count: $0.rows) }
     }
 
     /// - Parameter expiredAt: only rows whose expiry is not after this; nil: all.
