@@ -37,12 +37,17 @@ import Testing
             #expect(ranks.count >= 8 && Set(ranks.values).count >= 6)
             let read = try reader.database.statement(
                 "SELECT word_rank(memories_fts) FROM memories_fts WHERE rowid = ?1")
+            let columns = try reader.database.statement("SELECT title, content, tags FROM memories WHERE row = ?1")
             try reader.database.wordRank.with(words, reader.cutter) { () throws(StoreError) in
                 for row in 1...Int64(texts.count) {
                     try read.bind(1, row)
                     #expect(try read.step())
                     #expect(abs(read.double(0) - (ranks[row] ?? 0)) < 1e-12, "\(texts[Int(row) - 1])")
                     read.reset()
+                    try columns.bind(1, row)
+                    #expect(try columns.step() && reader.database.wordRank.readsColumns)
+                    #expect(abs(reader.database.wordRank.rank(ofColumnsOf: columns) - (ranks[row] ?? 0)) < 1e-12)
+                    columns.reset()
                 }
             }
         }
@@ -51,6 +56,14 @@ import Testing
     private static func store(_ test: TestStore, _ count: Int, _ name: String, _ content: String) throws {
         try test.apply(
             (0..<count).map { envelope(.store(StateMachineTests.storing("\(name)\($0)", content: content))) })
+    }
+
+    @Test func `an old short row is the best, after hundreds of newer ones have set the bar`() throws {
+        let test = try DefaultRecallTests.store()
+        try Self.store(test, 1, "short", "lantern")
+        try Self.store(test, 300, "longer", "lantern on the shelf")
+        try Self.store(test, 700, "other", "something else")
+        #expect(try RecallWordsTests.ids(test, RecallQuery(context: "lantern", limit: 5)).first == "short0")
     }
 
     @Test func `what is near in meaning has its words, though many newer rows hold them as well`() throws {

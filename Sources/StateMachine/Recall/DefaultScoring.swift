@@ -11,14 +11,15 @@ struct DefaultScoring {
     var query: RecallQuery
     /// What the cosine has of the blend; the rest is for the words.
     var meaningShare: Double
+    /// nil: cosines count as they are.
+    var shared: SharedMeaning?
 
     func ranked(_ pool: [Int64: RecallCandidate]) -> [RecallCandidate] {
         var pool = pool.mapValues { based($0) }
         guard query.ranking == .default else { return pool.values.sorted(by: Self.isBefore) }
-        let leading = pool.values.sorted(by: Self.isBefore).prefix(StoreReader.Bounds.neighboured)
-        let base = pool.mapValues(\.score)
+        let leading = pool.values.map { ($0.score, $0.row) }.sorted(by: >).prefix(StoreReader.Bounds.neighboured)
         var given: [Int64: Double] = [:]
-        for candidate in leading { share(candidate, base[candidate.row] ?? 0, &given) }
+        for (score, row) in leading { share(row, score, &given) }
         for (row, share) in given {
             var candidate = pool[row] ?? based(RecallCandidate(row: row, score: 0))
             // A neighbour that has nothing to do with the question is no answer to it.
@@ -52,26 +53,24 @@ struct DefaultScoring {
             candidate.parts.cosine = view.cosine(candidate.row, vector).map(Double.init)
         }
         let share = query.ranking == .vector ? 1 : meaningShare
-        candidate.parts.meaning = share * max(0, candidate.parts.cosine ?? 0)
+        let cosine = candidate.parts.cosine ?? 0
+        let correction = shared?.correction(of: candidate.row, cosine: cosine, question: vector, view) ?? 0
+        candidate.parts.meaning = share * min(1, max(0, cosine + correction))
         candidate.parts.words = (1 - share) * words
         candidate.score = candidate.parts.meaning + candidate.parts.words
         return candidate
     }
 
     /// To those who stand beside it, in both directions.
-    private func share(_ candidate: RecallCandidate, _ score: Double, _ given: inout [Int64: Double]) {
-        guard let start = view.directory.packed(candidate.row) else { return }
-        let directions = [
-            (\RowDirectory.Packed.next, StoreReader.Weights.following),
-            (\RowDirectory.Packed.previous, StoreReader.Weights.preceding),
-        ]
-        for (step, weight) in directions {
-            var row = start[keyPath: step]
-            var share = weight * score
+    private func share(_ row: Int64, _ score: Double, _ given: inout [Int64: Double]) {
+        guard let start = view.directory.packed(row) else { return }
+        for isForward in [true, false] {
+            var row = isForward ? start.next : start.previous
+            var share = score * (isForward ? StoreReader.Weights.following : StoreReader.Weights.preceding)
             for _ in 0..<StoreReader.Bounds.neighbourDistance {
                 guard row != 0, let packed = view.directory.packed(row) else { break }
                 if filter.passes(packed) { given[row] = max(given[row] ?? 0, share) }
-                row = packed[keyPath: step]
+                row = isForward ? packed.next : packed.previous
                 share *= StoreReader.Weights.distant
             }
         }

@@ -40,6 +40,9 @@ struct RecallView {
     /// nil: the row has no vector.
     func cosine(_ row: Int64, _ query: [Float]) -> Float? { cosines(row, query).max() }
 
+    /// The vector of the row's first passage; nil if it has none.
+    func vector(_ row: Int64) -> [Float]? { vectors?.first(row) ?? late[row]?.first }
+
     /// For each of the row's passages that has a vector.
     func cosines(_ row: Int64, _ query: [Float]) -> [Float] {
         if let vectors, vectors.has(row) { return vectors.cosines(row, query, countMax: passagesMax) }

@@ -31,12 +31,24 @@ struct RowVectors {
     /// - Returns: what the index takes; nil for a vector of another length, or of no direction.
     func prepared(_ vector: [Float]) -> [Float]? {
         guard vector.count == dimension else { return nil }
-        let length = vector.reduce(0) { $0 + $1 * $1 }.squareRoot()
+        let length = Self.length(of: vector)
         guard length.isFinite, length > 1e-6 else { return nil }
         // What comes from the model is of unit length but for its last bits, which are to stay.
         var prepared = abs(length - 1) < 1e-3 ? vector : vector.map { $0 / length }
-        prepared += [Float](repeating: 0, count: index.parameters.dimension - dimension)
+        let padding = index.parameters.dimension - dimension
+        if padding > 0 { prepared += repeatElement(0, count: padding) }
         return prepared
+    }
+
+    /// Four sums, because a recall asks for each candidate and one sum would wait for every addition.
+    private static func length(of vector: [Float]) -> Float {
+        var sums = SIMD4<Float>.zero
+        let whole = vector.count - vector.count % 4
+        for start in stride(from: 0, to: whole, by: 4) {
+            let part = SIMD4(vector[start], vector[start + 1], vector[start + 2], vector[start + 3])
+            sums += part * part
+        }
+        return vector[whole...].reduce(sums.sum()) { $0 + $1 * $1 }.squareRoot()
     }
 
     /// - Parameter passages: in their order; those from the first unusable one on are left out.
@@ -76,6 +88,13 @@ struct RowVectors {
     mutating func move(to other: VectorIndex, slots table: SlotTable) {
         self = RowVectors(VectorModel(tag: "", dimension: dimension), index: other)
         slots = table
+    }
+
+    func first(_ row: Int64) -> [Float]? {
+        guard let slot = slots.slot(row) else { return nil }
+        var vector = index.vector(slot: slot)
+        vector.removeLast(vector.count - dimension)
+        return vector
     }
 
     func passages(_ row: Int64) -> [[Float]] {

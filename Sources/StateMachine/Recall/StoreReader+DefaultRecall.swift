@@ -93,9 +93,9 @@ extension StoreReader {
         }
         // Nothing is from that time, so the question may quote a memory that said *last week* long ago.
         if timely.isEmpty { faint = [] }
-        let nearest = try query.vector.map { vector throws(StoreError) in
-            try view.nearest(vector, count: wanted, filter).filter { Double($0.cosine) > Weights.cosineMin }
+        let crowd = try query.vector.map { vector throws(StoreError) in try view.nearest(vector, count: wanted, filter)
         }
+        let nearest = crowd?.filter { Double($0.cosine) > Weights.cosineMin }
         let words =
             query.ranking == .vector
             ? WordScores()
@@ -108,10 +108,13 @@ extension StoreReader {
             pool[hit.row, default: RecallCandidate(row: hit.row, score: 0)].parts.cosine = Double(hit.cosine)
         }
         pool.merge(timely) { found, _ in found }
+        let background = (query.ranking == .default ? crowd ?? [] : []).prefix(Bounds.pool)
         let scoring = DefaultScoring(
             fullRank: max(words.ranks.values.max() ?? 0, Weights.goodMatch * words.everyWord, Weights.rankMin),
             view: view, filter: filter, query: query,
-            meaningShare: foreign == nil ? Weights.meaning : Weights.meaningOfOtherLanguages)
+            meaningShare: foreign == nil ? Weights.meaning : Weights.meaningOfOtherLanguages,
+            shared: SharedMeaning(
+                of: background.compactMap { view.vector($0.row) }, isMultilingual: query.isMultilingual))
         let ranked = scoring.ranked(pool)
         guard let asked else { return ranked }
         return try weighed(ranked, by: asked, in: query.context, view, filter)
@@ -192,6 +195,7 @@ extension StoreReader {
                 while left > 0, try statement.step() {
                     left -= 1
                     best.add(statement.int64(0), statement.double(1))
+                    database.wordRank.rankOfNoInterest = best.least
                 }
                 return best.scores
             }
@@ -200,14 +204,19 @@ extension StoreReader {
 
     /// Ranks these rows in order, as long as the bound allows. A row without any of the words gets no rank.
     private func textRanks(_ words: [CountedTerm], of rows: [Int64]) throws(StoreError) -> [Int64: Double] {
-        let statement = try database.statement("SELECT word_rank(memories_fts) FROM memories_fts WHERE rowid = ?1")
+        let byIndex = try database.statement("SELECT word_rank(memories_fts) FROM memories_fts WHERE rowid = ?1")
+        let texts = try database.statement("SELECT title, content, tags FROM memories WHERE row = ?1")
         let length = try ownRows()?.averageLength
         return try database.wordRank.with(words.map(\.ranked), cutter, averageLength: length) { () throws(StoreError) in
             var ranks: [Int64: Double] = [:]
             for row in rows where ranks[row] == nil && database.wordRank.readingCost < Bounds.textBytes {
+                let readsColumns = database.wordRank.readsColumns
+                let statement = readsColumns ? texts : byIndex
                 defer { statement.reset() }
                 try statement.bind(1, row)
-                if try statement.step(), statement.double(0) > 0 { ranks[row] = statement.double(0) }
+                guard try statement.step() else { continue }
+                let rank = readsColumns ? database.wordRank.rank(ofColumnsOf: statement) : statement.double(0)
+                if rank > 0 { ranks[row] = rank }
             }
             return ranks
         }
@@ -326,7 +335,8 @@ struct WordScores {
 private struct BestRows {
     let countMax: Int
     private var rows: [(row: Int64, score: Double)] = []
-    private var least = -Double.infinity
+    /// No row with this score or a lower one is taken any more.
+    private(set) var least = -Double.infinity
 
     init(countMax: Int) { self.countMax = countMax }
 

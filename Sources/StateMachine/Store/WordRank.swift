@@ -30,6 +30,10 @@ final class WordRank {
     private var counts: PhraseCounts?
     /// Bytes of texts, since the words are these.
     private var bytesRead = 0
+    /// A row that a query found may get any rank up to this one if its own is no higher. That spares looking up its length.
+    var rankOfNoInterest = -Double.infinity
+    /// By word, in the row that is being ranked.
+    private var occurrences: [Int] = []
     /// What reading texts has cost, in bytes: a text may begin long phrases with every word.
     var readingCost: Int { bytesRead + (counts?.comparisons ?? 0) }
 
@@ -62,6 +66,8 @@ final class WordRank {
         self.averageLength = averageLength
         counts = nil
         bytesRead = 0
+        rankOfNoInterest = -.infinity
+        occurrences = Array(repeating: 0, count: words.count)
         defer { self.words = [] }
         return try body()
     }
@@ -69,25 +75,49 @@ final class WordRank {
     private func rank(_ row: MatchedRow) throws(FullTextError) -> Double {
         if averageLength == nil { averageLength = try row.averageLength() }
         guard row.isFound else { return try rankOfText(row) }
-        let damping = damping(length: try row.length())
-        var sum = 0.0
         var phrase: Int32 = 0
-        for word in words {
-            var occurrences = 0
-            for _ in word.forms {
-                occurrences += try row.occurrences(ofPhrase: phrase)
+        for place in words.indices {
+            var count = 0
+            for _ in 0..<words[place].forms.count {
+                count += try row.occurrences(ofPhrase: phrase)
                 phrase += 1
             }
-            sum += Self.share(word, occurrences, damping)
+            occurrences[place] = count
         }
-        return sum
+        // The shorter a row, the higher its rank.
+        let rankMax = rank(occurrences, length: 0)
+        return rankMax <= rankOfNoInterest ? rankMax : rank(occurrences, length: try row.length())
+    }
+
+    /// Whether `rank(ofColumnsOf:)` can be used: `word_rank` has read a row, and so knows the words and the average length.
+    var readsColumns: Bool { cutter != nil && counts != nil }
+
+    /// The rank that `word_rank` gives, without the cursor that FTS5 would open and close for each row.
+    /// - Parameter row: stands on title, content and tags.
+    func rank(ofColumnsOf row: Statement) -> Double {
+        guard let cutter, var counts = counts.take() else { preconditionFailure("ask `readsColumns` first") }
+        for column: Int32 in 0..<3 {
+            row.withBytes(column) { text in
+                _ = cutter.cut(text, for: .text) { word, isBeside in
+                    counts.add(word, isBeside: isBeside)
+                    return 0
+                }
+                bytesRead += text.count
+            }
+            counts.endColumn()
+        }
+        return rank(keeping: &counts)
     }
 
     private func rankOfText(_ row: MatchedRow) throws(FullTextError) -> Double {
         var counts = try takeCounts(row)
         bytesRead += try row.read(into: &counts)
-        let damping = damping(length: counts.length)
-        let sum = zip(words, counts.occurrences).reduce(0.0) { $0 + Self.share($1.0, $1.1, damping) }
+        return rank(keeping: &counts)
+    }
+
+    /// Ranks what was counted, and keeps the counter for the next text.
+    private func rank(keeping counts: inout PhraseCounts) -> Double {
+        let sum = rank(counts.occurrences, length: counts.length)
         counts.clear()
         self.counts = counts
         return sum
@@ -113,11 +143,12 @@ final class WordRank {
         return try row.tokens(of: form)
     }
 
-    private func damping(length: Int) -> Double {
-        Self.saturation * (1 - Self.lengthShare + Self.lengthShare * Double(length) / (averageLength ?? 1))
-    }
-
-    private static func share(_ word: Word, _ occurrences: Int, _ damping: Double) -> Double {
-        word.weight * Double(occurrences) * (saturation + 1) / (Double(occurrences) + damping)
+    private func rank(_ occurrences: [Int], length: Int) -> Double {
+        let damping =
+            Self.saturation * (1 - Self.lengthShare + Self.lengthShare * Double(length) / (averageLength ?? 1))
+        return words.indices.reduce(0) { sum, place in
+            let count = Double(occurrences[place])
+            return sum + words[place].weight * count * (Self.saturation + 1) / (count + damping)
+        }
     }
 }
