@@ -22,9 +22,12 @@ enum PromiseMutants {
     }
 }
 
-/// Bugs of transactions that stay open after their entries were answered, each with the words of its finding.
-enum TransactionMutants {
-    private static let broken = [(110, "a read saw only"), (111, "a checkpoint names"), (112, "without a gap")]
+/// Bugs of open transactions and of the cluster's model, each with the words of its finding.
+enum StoreRunMutants {
+    private static let broken = [
+        (110, "a read saw only"), (111, "a checkpoint names"), (112, "without a gap"), (113, "recall has row"),
+        (114, "recall has row"), (115, "digest"),
+    ]
 
     /// - Returns: whether each was found in nine of ten attempts at least.
     static func hunt(attempts: Int) throws -> Bool {

@@ -21,7 +21,7 @@ struct StoreCommand: ParsableCommand {
     @Flag(help: "Disks with little room, which other programs fill now and then.")
     var smallDisks = false
     #if MUTANTS
-    @Option(help: "Look for every bug of open transactions, so many times, ten seeds each.")
+    @Option(help: "Look for every bug of open transactions and of models, so many times, ten seeds each.")
     var mutantAttempts: Int?
     #endif
 
@@ -35,7 +35,7 @@ struct StoreCommand: ParsableCommand {
     func run() throws {
         #if MUTANTS
         if let mutantAttempts {
-            guard try TransactionMutants.hunt(attempts: mutantAttempts) else { throw ExitCode(1) }
+            guard try StoreRunMutants.hunt(attempts: mutantAttempts) else { throw ExitCode(1) }
             return
         }
         #endif

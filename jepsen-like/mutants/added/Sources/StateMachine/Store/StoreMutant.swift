@@ -131,6 +131,9 @@ public struct StoreMutant: Sendable, CustomStringConvertible {
         StoreMutant(
             number: 111, name: "checkpointsOpenEntries", fault: "a checkpoint names entries that it does not hold"),
         StoreMutant(number: 112, name: "dropsAnsweredEntries", fault: "a rollback takes answered entries with it"),
+        StoreMutant(number: 113, name: "recallKeepsDroppedVectors", fault: "removed passages stay in memory"),
+        StoreMutant(number: 114, name: "recallMissesPassages", fault: "new passages reach the table alone"),
+        StoreMutant(number: 115, name: "forgetsModelChoice", fault: "the next model is kept in memory alone"),
     ]
 }
 
@@ -182,4 +185,7 @@ extension StoreMutant {
     static var readsMissOpenTransaction: Bool { chosen == 110 }
     static var checkpointsOpenEntries: Bool { chosen == 111 }
     static var dropsAnsweredEntries: Bool { chosen == 112 }
+    static var recallKeepsDroppedVectors: Bool { chosen == 113 }
+    static var recallMissesPassages: Bool { chosen == 114 }
+    static var forgetsModelChoice: Bool { chosen == 115 }
 }
