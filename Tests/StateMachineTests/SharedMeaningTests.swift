@@ -8,14 +8,16 @@ import Testing
     private static let question: [Float] = [0.8, 0.6, 0, 0]
 
     private static func hits(
-        chatter count: Int, in namespace: String = "ns", other: [Float], ranking: RecallQuery.Ranking = .default
+        chatter count: Int, in namespace: String = "ns", isAllAlike: Bool = false, other: [Float],
+        ranking: RecallQuery.Ranking = .default
     ) throws -> [RecallHit] {
         let test = try DefaultRecallTests.store()
         // Apart from the chatter, so that it gets no share from a neighbour.
         var stores = [DefaultRecallTests.storing(storing("other", namespace: "asked/apart"), other)]
         for number in 0..<count {
             let chatter = storing("chatter \(number)", namespace: namespace == "ns" ? "asked/\(number)" : namespace)
-            stores.append(DefaultRecallTests.storing(chatter, [1, 0, number % 2 == 0 ? 0.2 : -0.2, 0]))
+            let away: Float = isAllAlike || number % 3 == 0 ? 0 : -0.4
+            stores.append(DefaultRecallTests.storing(chatter, [1, away, number % 2 == 0 ? 0.2 : -0.2, 0]))
         }
         try test.apply(stores)
         var query = RecallQuery(context: "zzz", limit: 50)
@@ -29,18 +31,18 @@ import Testing
         let hits = try Self.hits(chatter: 30, other: Self.answer)
         #expect(hits.first?.memory.id == "other")
         #expect(hits[0].parts.cosine ?? 1 < hits[1].parts.cosine ?? 0, "the cosine is told as it is")
-        #expect(try Self.hits(chatter: 30, other: Self.answer, ranking: .vector).last?.memory.id == "other")
+        #expect(try Self.hits(chatter: 30, other: Self.answer, ranking: .vector)[10].memory.id == "other")
     }
 
     @Test func `few memories are no crowd, nor are those that the question may not see`() throws {
         let few = try Self.hits(chatter: SharedMeaning.crowdMin - 2, other: Self.answer)
         let hidden = try Self.hits(chatter: 30, in: "elsewhere", other: Self.answer)
         for hit in few + hidden { #expect(abs(hit.parts.meaning - 0.5 * (hit.parts.cosine ?? 0)) < 1e-9) }
-        #expect(few.last?.memory.id == "other" && hidden.count == 1)
+        #expect(few[6].memory.id == "other" && hidden.count == 1)
     }
 
     @Test func `among near duplicates that answer, an unrelated memory does not win by being different`() throws {
-        let hits = try Self.hits(chatter: 30, other: [0, 0.4, 0, 1])
+        let hits = try Self.hits(chatter: 30, isAllAlike: true, other: [0, 1, 0, 0])
         #expect(hits.count == 31 && hits.last?.memory.id == "other")
     }
 }

@@ -12,21 +12,27 @@ struct SharedMeaning {
     /// cosine between its members.
     private static let weightPerLikeness = 1.6
     private static let weightMax = 0.9
-    /// In a crowd of near duplicates anything else would gain nearly the whole weight, however far from the question.
+    /// The crowd may also be the answer, and then anything unlike it must not gain for that alone. So a memory gains at
+    /// most this much, and at most some times its lead over the middle of the crowd.
     private static let gainMax = 0.2
+    private static let gainPerLead = 3.0
 
     /// The mean of the crowd's vectors, as a direction of unit length and its length.
     private let direction: [Float]
     private let length: Double
     /// So much of that mean is taken out of the question.
     private let weight: Double
+    /// The median of the crowd's cosines with the question.
+    private let middleCosine: Double
 
     /// - Parameters:
-    ///   - crowd: the vectors of the nearest memories, of unit length.
-    ///   - isMultilingual: whether the model that made them is.
+    ///   - nearest: in descending order.
+    ///   - isMultilingual: whether the model of their vectors is.
     /// - Returns: nil if they are too few, or have nothing in common.
-    init?(of crowd: [[Float]], isMultilingual: Bool) {
+    init?(of nearest: ArraySlice<NearRow>, _ view: RecallView, isMultilingual: Bool) {
+        let crowd = nearest.compactMap { view.vector($0.row) }
         guard crowd.count >= Self.crowdMin else { return nil }
+        middleCosine = Double(nearest[nearest.startIndex + nearest.count / 2].cosine)
         var sum = crowd[0]
         for vector in crowd.dropFirst() {
             for index in 0..<min(sum.count, vector.count) { sum[index] += vector[index] }
@@ -39,7 +45,7 @@ struct SharedMeaning {
             isMultilingual ? Self.weightOfMultilingual : min(Self.weightMax, Self.weightPerLikeness * length * length)
     }
 
-    /// What to add to a row's cosine with the question. The mean over the crowd is about 0, so scores keep their scale.
+    /// What to add to a row's cosine with the question. It is 0 for a row that is as much like the crowd as its members.
     func correction(of row: Int64, cosine: Double, question: [Float], _ view: RecallView) -> Double {
         let likenesses = view.cosines(row, direction)
         // A long memory is judged by the passage that its cosine comes from.
@@ -47,6 +53,6 @@ struct SharedMeaning {
         let passage = cosines.indices.max { cosines[$0] < cosines[$1] } ?? 0
         guard passage < likenesses.count else { return 0 }
         let correction = weight * length * (length - Double(likenesses[passage]))
-        return min(correction, Self.gainMax, max(0, cosine))
+        return min(correction, Self.gainMax, Self.gainPerLead * max(0, cosine - middleCosine))
     }
 }

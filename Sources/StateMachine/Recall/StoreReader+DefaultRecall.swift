@@ -113,8 +113,7 @@ extension StoreReader {
             fullRank: max(words.ranks.values.max() ?? 0, Weights.goodMatch * words.everyWord, Weights.rankMin),
             view: view, filter: filter, query: query,
             meaningShare: foreign == nil ? Weights.meaning : Weights.meaningOfOtherLanguages,
-            shared: SharedMeaning(
-                of: background.compactMap { view.vector($0.row) }, isMultilingual: query.isMultilingual))
+            shared: SharedMeaning(of: background, view, isMultilingual: query.isMultilingual))
         let ranked = scoring.ranked(pool)
         guard let asked else { return ranked }
         return try weighed(ranked, by: asked, in: query.context, view, filter)
