@@ -62,7 +62,7 @@ enum AskedTime: Hashable {
             if reader[lead].word == "the" { lead -= 1 }
             var word = reader[lead].word
             if ["between", "from"].contains(word), let end = rest.first,
-                ["and", "to", "until"].contains(reader[mention.tokens.upperBound].word)
+                TimeReader.spanWords.contains(reader[mention.tokens.upperBound].word)
             {
                 // In *between 3 May and 9 June 2023* the first has the year of the second.
                 let again = TimeReader(reader.tokens, today: end.days.lowerBound - 90)
@@ -70,8 +70,6 @@ enum AskedTime: Hashable {
                 mention.days = min(start.days.lowerBound, end.days.lowerBound)...end.days.upperBound
                 (mention.kind, word) = (end.kind, "")
                 rest.removeFirst()
-            } else if let first = firstDay(ofSpanEndingIn: mention, at: lead, reader) {
-                (mention.days, word) = (first...mention.days.upperBound, "")
             }
             guard isPast || mention.kind == .absolute || mention.kind == .relative else { continue }
             // In the past tense *since March* is not the March to come.
@@ -86,19 +84,6 @@ enum AskedTime: Hashable {
             }
         }
         return periods
-    }
-
-    /// In *between 3 and 9 May* the first day has the month of the second, and is no mention of its own.
-    /// - Parameter lead: the place of the word before the mention.
-    private static func firstDay(ofSpanEndingIn mention: TimeMention, at lead: Int, _ reader: TimeReader) -> Int? {
-        guard mention.days.count == 1, ["and", "to", "until"].contains(reader[lead].word) else { return nil }
-        let place = ["st", "nd", "rd", "th"].contains(reader[lead - 1].word) ? lead - 2 : lead - 1
-        let opening = reader[reader[place - 1].word == "the" ? place - 2 : place - 1].word
-        var date = CalendarDate(number: mention.days.lowerBound)
-        guard ["between", "from"].contains(opening), let day = reader[place].number, (1..<date.day).contains(day)
-        else { return nil }
-        date.day = day
-        return date.number
     }
 
     /// The days before or after others; nil if the word asks for neither.

@@ -54,7 +54,8 @@ struct TimeReader {
         guard opener.number != nil || Self.openers.contains(opener.word) else { return nil }
         // What is tied to the token before is part of a name or a number, but for *mid-May* and `8 May,2023`.
         if let tie = self[place].tie, tie != UInt8(ascii: ","), self[place - 1].word != "mid" { return nil }
-        return numericDate(at: place) ?? namedDate(at: place) ?? partOfMonth(at: place) ?? monthOrSeason(at: place)
+        return numericDate(at: place) ?? daySpan(at: place) ?? namedDate(at: place) ?? partOfMonth(at: place)
+            ?? monthOrSeason(at: place)
             ?? year(at: place) ?? nearDay(at: place) ?? ago(at: place) ?? stretch(at: place) ?? shifted(at: place)
     }
 
@@ -86,7 +87,7 @@ struct TimeReader {
     }
 
     /// *8 May 2023*, *the 8th of May*, *May 8, 2023*.
-    private func namedDate(at place: Int) -> TimeMention? {
+    func namedDate(at place: Int) -> TimeMention? {
         let isMonthFirst = self[place].number == nil
         let dayPlace = isMonthFirst ? place + 1 : place
         guard let day = self[dayPlace].number, self[dayPlace].digits <= 2 else { return nil }
