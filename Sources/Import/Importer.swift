@@ -42,6 +42,9 @@ public struct Importer: Sendable {
     /// a small one.
     private static let rowsMax = 1_000
     private static let bytesMax = 1 << 20
+    /// A full disk is answered with 429 too, and waiting does not help there.
+    private static let waitsMax = 3
+    private static let waitSecondsMax = 120
     fileprivate static let linesMax = 1_000
 
     private let client: MemoryClient
@@ -127,6 +130,19 @@ public struct Importer: Sendable {
         return current.rowCount == 0 ? batches : batches + [current]
     }
 
+    /// A key may be limited to fewer bytes a second than an import sends. The node then says when to come back.
+    private func sendWithinLimits(_ request: ClientRequest) async throws -> MemoryClient.Answer {
+        var answer = try await client.send(request)
+        for _ in 0..<Self.waitsMax where answer.response.status == 429 {
+            guard let seconds = answer.response.header("retry-after").flatMap({ Int($0) }),
+                (0...Self.waitSecondsMax).contains(seconds)
+            else { break }
+            try await Task.sleep(for: .seconds(seconds))
+            answer = try await client.send(request)
+        }
+        return answer
+    }
+
     /// - Returns: ids that live on under others.
     private func send(
         _ table: ImportTable, _ batch: Batch, key: String, _ report: inout Report
@@ -137,7 +153,7 @@ public struct Importer: Sendable {
         let request = ClientRequest(method: "POST", target: "/cluster/v1/import", body: body, idempotencyKey: key)
         let answer: MemoryClient.Answer
         do {
-            answer = try await client.send(request)
+            answer = try await sendWithinLimits(request)
         } catch {
             throw ToolError("the import stopped at a batch of \(table.rawValue): \(error); run it again to go on")
         }

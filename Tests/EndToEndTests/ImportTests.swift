@@ -113,6 +113,30 @@ import Testing
         try directory.remove()
     }
 
+    @Test func `an import of several batches waits for the limit of its key`() async throws {
+        try await RealCluster.run(nodes: 1) { real in
+            // The hash is that of the secret below.
+            let key: JSONValue = [
+                "agent_id": "importer", "bytes_per_second": 30_000,
+                "grants": [["may": ["admin", "read", "write"], "in": "**"]],
+                "secret_sha256": "245cffd7e90df3ff14b00920c42ccf67782a1d44b3724c60ec81b83741976bf1",
+            ]
+            let made = try await real.client.send(
+                ClientRequest(method: "POST", target: "/cluster/v1/keys", body: key.encoded(), idempotencyKey: "key"))
+            try #require(made.response.status == 201, "\(made.response.bodyText)")
+            let rows = (0...1_000).map { number -> JSONValue in
+                [
+                    "namespace": "old", "id": .string("m\(number)"), "title": .string("t\(number)"),
+                    "content": .string(String(repeating: "c", count: 10)),
+                    "created_at": "2026-01-01T00:00:00Z", "updated_at": "2026-01-01T00:00:00Z",
+                ]
+            }
+            let importer = Importer(real.cluster.endpoints, options: ClientOptions(apiKey: "mneme_importer"))
+            let report = try await importer.run(export: .array(rows))
+            #expect(report.counts == Importer.Counts(created: 1_001) && report.errors.isEmpty)
+        }
+    }
+
     @Test func `what is no database of that release is refused with its version`() async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-import-test")
         let old = directory.path + "/old.db"
