@@ -21,7 +21,7 @@ struct StoreCommand: ParsableCommand {
     @Flag(help: "Disks with little room, which other programs fill now and then.")
     var smallDisks = false
     #if MUTANTS
-    @Option(help: "Look for every bug of open transactions and of models, so many times, ten seeds each.")
+    @Option(help: "Look for every bug of open transactions and of models, so many times.")
     var mutantAttempts: Int?
     #endif
 

@@ -33,6 +33,9 @@ extension MemoryStore {
                 let left = try database.integer(
                     "SELECT count(*) FROM passages WHERE row NOT IN (SELECT row FROM memories)")
                 if left > 0 { found.append("\(left) rows of passages belong to no memory") }
+                if try ModelStanding(database) != modelStanding() {
+                    found.append("the choice of the model in memory is not the stored one")
+                }
             }
             let models = index.state.withLock { $0.models.filter { $0.loadedRow == nil }.map(\.model) }
             let fresh = RecallIndex(

@@ -129,6 +129,14 @@ extension StoreWorkload {
         case 1: return .modelStep(.finish(model: tag))
         case 2: return .modelStep(.tell(node: UInt64(1 + random.next(below: 3)), .init(files: [tag], loaded: [tag])))
         case 3, 4: return .modelStep(.drop(model: tag, rows: (0..<20).map { _ in Int64(random.next(below: 60)) }))
+        case 5..<9:
+            // The usual ids change their texts so often that few passages would arrive in time, or last.
+            var command = store()
+            (command.id, command.title) = ("lasting-\(sequence)", "lasting \(sequence)")
+            let text = TextDigest(title: command.title, content: command.content)
+            let item = SetPassagesCommand.Item(id: command.id, text: text, vectors: [floats(), floats()])
+            sequel = .setPassages(SetPassagesCommand(model: tag, items: [item]))
+            return .store(command)
         default:
             let items = lateVectors().items.map { item in
                 let vectors = (0...random.next(below: 3)).map { _ in floats() }

@@ -18,6 +18,8 @@ public struct StoreWorkload: Sendable {
     private var recent: [CommandEnvelope] = []
     /// Texts that were proposed with a vector.
     var written: [(id: String, title: String, content: String)] = []
+    /// What has to follow the command before it.
+    var sequel: Command?
     /// Whose vectors the stores of the simulator keep in memory.
     public static let model = VectorModel(tag: "test-model", dimension: 16)
     /// Distinct ids and titles.
@@ -64,6 +66,7 @@ public struct StoreWorkload: Sendable {
     }
 
     private mutating func command() -> Command {
+        if includesTables, let command = sequel.take() { return command }
         if includesTables, random.next(below: 2) == 0 { return tableCommand() }
         return switch random.next(below: 20) {
         case 0..<8: .store(store())
