@@ -36,6 +36,7 @@ public final class TextReranker: Sendable {
     /// - Throws: names the file that is missing or wrong.
     public convenience init(directory: String) throws(EmbeddingError) {
         let file = try ModelFile(path: "\(directory)/\(TextEmbedder.weightsName)")
+        // The head comes first, or an embedder's folder would be refused for its vocabulary.
         let tokenizer: any Tokenizer =
             try TextReranker.isRoberta(file)
             ? SentencePiece(file: KnownModel.multilingualVocabulary.mapped(in: directory))
@@ -46,12 +47,9 @@ public final class TextReranker: Sendable {
     /// - Parameter integers: nil computes in floats, which tests hold the integers to.
     init(file: ModelFile, tokenizer: any Tokenizer, integers: IntegerKernels?) throws(EmbeddingError) {
         let width = MiniLMModel.width
-        isMultilingual = TextReranker.isRoberta(file)
+        isMultilingual = try TextReranker.isRoberta(file)
         let (dense, output) =
             isMultilingual ? ("classifier.dense", "classifier.out_proj") : ("bert.pooler.dense", "classifier")
-        guard file.shape(of: "\(output).weight") != nil else {
-            throw EmbeddingError(file: file.path, message: "is no reranker: it has no tensor `\(output).weight`")
-        }
         let pooler = try file.tensor("\(dense).weight", shape: [width, width])
         var packed = pooler
         mneme_pack_weights(pooler, width, width, &packed)
@@ -70,7 +68,14 @@ public final class TextReranker: Sendable {
         self.tokenizer = tokenizer
     }
 
-    private static func isRoberta(_ file: ModelFile) -> Bool { file.shape(of: "classifier.out_proj.weight") != nil }
+    /// - Throws: if the file has the head of neither family.
+    private static func isRoberta(_ file: ModelFile) throws(EmbeddingError) -> Bool {
+        if file.shape(of: "classifier.out_proj.weight") != nil { return true }
+        guard file.shape(of: "classifier.weight") != nil else {
+            throw EmbeddingError(file: file.path, message: "is no reranker: it has no tensor `classifier.weight`")
+        }
+        return false
+    }
 
     /// Scores the texts in their order, short ones several in a pass. A score does not depend on the other texts.
     /// - Parameter take: gets the logits of one pass, from about -11 for no answer to 11 for a sure one, and returns

@@ -62,7 +62,8 @@ public final class RerankingService: Sendable {
 
     public var name: String { usual.name }
 
-    var knowsOtherLanguages: Bool { multilingual != nil }
+    /// nil: no reranker knows other languages.
+    var multilingualName: String? { multilingual?.name }
 
     public func stop() async throws { try await pool.shutdownGracefully() }
 

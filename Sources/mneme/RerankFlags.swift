@@ -11,7 +11,7 @@ struct RerankFlags: ParsableArguments {
             (default: $MNEME_RERANK, else on if the reranker was fetched)
             """)
     var rerank: String?
-    @Option(help: "Directory of the reranker. (default: where `mneme model fetch` puts it)")
+    @Option(help: "Name or directory of the reranker. (default: those that `mneme model fetch` has fetched)")
     var rerankModel: String?
     @Option(help: "So many of the best candidates are read, 1 to 100.")
     var rerankCandidates = RerankFlags.usual.candidatesMax

@@ -10,8 +10,8 @@ extension MemoryOperations {
         vectorModel.map { KnownModel.named(String($0.tag.prefix { $0 != "@" }))?.repository ?? $0.tag }
     }
 
-    /// nil when this node reranks nothing.
-    public var rerankerName: String? { reranking?.name }
+    /// The one that reads English questions now; nil when this node reranks nothing.
+    public var rerankerName: String? { (hasMultilingualModel ? reranking?.multilingualName : nil) ?? reranking?.name }
 
     /// Reads a row and the text index. That costs the same in a store of any size, so it never queues behind other reads.
     public func isHealthy(_ caller: Caller) async -> Bool {

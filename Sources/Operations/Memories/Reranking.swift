@@ -101,12 +101,12 @@ extension MemoryOperations {
         if asked == true, query.ranking == .compat { throw .invalid("rerank does not go with ranking=compat") }
         guard let reranking, query.limit > 0 else { return nil }
         let isLegible =
-            reranking.knowsOtherLanguages
+            reranking.multilingualName != nil
             || (Self.mayBeEnglish(query.context) && !(hasMultilingualModel && reranking.options.yieldsToMultilingual))
         return asked ?? (reranking.options.isDefault && query.ranking == .default && isLegible) ? reranking : nil
     }
 
-    private var hasMultilingualModel: Bool { vectorModel.flatMap { KnownModel.tagged($0.tag) }?.isMultilingual == true }
+    var hasMultilingualModel: Bool { vectorModel.flatMap { KnownModel.tagged($0.tag) }?.isMultilingual == true }
 
     /// The usual reranker knows English only, and makes noise of other scripts.
     private static func mayBeEnglish(_ text: String) -> Bool {

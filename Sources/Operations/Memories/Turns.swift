@@ -16,8 +16,13 @@ enum Turns {
     /// title of a turn may name both sides of the conversation.
     static func areByNamed(_ memories: [Memory], in question: String) -> [Bool] {
         let asked = words(of: question.prefix(1_000))
-        let lowered = Set(asked.map { $0.lowercased() })
-        let byContent = memories.map { speaker(of: $0.content).map(lowered.contains) ?? false }
+        let lowered = Set(asked.map(folded))
+        // Chinese and Japanese set no blank behind a name.
+        func isAsked(_ name: String) -> Bool {
+            lowered.contains(name)
+                || (name.unicodeScalars.allSatisfy { $0.value >= 0x3000 } && asked.contains { $0.contains(name) })
+        }
+        let byContent = memories.map { speaker(of: $0.content).map(isAsked) ?? false }
         if byContent.contains(true) { return byContent }
         let names = Set(asked.indices.dropFirst().filter { isName(at: $0, of: asked) }.map { asked[$0] })
         return memories.map { !names.isDisjoint(with: words(of: $0.title.prefix { $0 != ":" })) }
@@ -25,7 +30,7 @@ enum Turns {
 
     /// Whether `reply`, which was stored directly after `turn`, is likely to answer it.
     static func isReply(_ reply: Memory, to turn: Memory) -> Bool {
-        let ending = Array(turn.content.utf8.suffix(endingBytes)) + [UInt8(ascii: " ")]
+        let ending = plainMarks(turn.content.utf8.suffix(endingBytes)) + [UInt8(ascii: " ")]
         // Not the question mark of an address.
         guard zip(ending, ending.dropFirst()).contains(where: { $0 == UInt8(ascii: "?") && $1 <= UInt8(ascii: "\"") }),
             let asked = Timestamp.instant(turn.createdAt), let replied = Timestamp.instant(reply.createdAt)
@@ -35,7 +40,7 @@ enum Turns {
 
     /// In lower case: *ana* of `Ana: …`, `[8 May] Ana Lee: …`, `Ana (10:30): …` and `8 May 2023, Ana: …`.
     private static func speaker(of content: String) -> String? {
-        let start = Array(content.utf8.prefix(headingBytes))
+        let start = plainMarks(content.utf8.prefix(headingBytes))
         var (heading, depth) = ([UInt8](), 0)
         for (byte, next) in zip(start, start.dropFirst()) {
             if "[(".utf8.contains(byte) { depth += 1 }
@@ -43,12 +48,25 @@ enum Turns {
                 let last = heading.split { ",|-".utf8.contains($0) }.last ?? []
                 let name = words(of: String(decoding: last, as: UTF8.self)[...]).drop { $0.allSatisfy(\.isNumber) }
                 let isName = name.count == 1 || (name.count <= 3 && name.allSatisfy { $0.first?.isUppercase == true })
-                return isName ? name.first?.lowercased() : nil
+                return isName ? name.first.map(folded) : nil
             }
             if depth == 0 { heading.append(byte) }
             if "])".utf8.contains(byte) { depth = max(0, depth - 1) }
         }
         return nil
+    }
+
+    /// With the colon and the question marks of other scripts as those of ASCII, each with the blank that it stands for.
+    private static func plainMarks(_ bytes: some Collection<UInt8>) -> [UInt8] {
+        guard bytes.contains(where: { $0 >= 0x80 }) else { return Array(bytes) }
+        return Array(bytes).replacing("：".utf8, with: ": ".utf8).replacing("？".utf8, with: "? ".utf8)
+            .replacing("؟".utf8, with: "? ".utf8)
+    }
+
+    /// In lower case, and with one *i* for the four of Turkish.
+    private static func folded(_ name: Substring) -> String {
+        let scalars = name.lowercased().unicodeScalars.filter { $0 != "\u{307}" }.map { $0 == "ı" ? "i" : $0 }
+        return String(String.UnicodeScalarView(scalars))
     }
 
     /// A word with a capital, unless it stands beside a number as a month does.

@@ -1,4 +1,5 @@
 import API
+import Embedding
 import Foundation
 import HTTP
 import Logging
@@ -110,8 +111,10 @@ public final class NodeServer: Sendable {
 
     private func openModels() throws -> (NodeModels, RerankingService?) {
         let own = try openEmbedder(logger)
-        let reranking = try configuration.reranker.open(beside: own, logger: logger)
-        return (NodeModels(own: own, files: modelFiles(logger), logger: logger), reranking)
+        let files = modelFiles(logger)
+        let hasEmbedder = own is TextEmbedder || !files.tags().isEmpty
+        let reranking = try configuration.reranker.open(hasEmbedder: hasEmbedder, logger: logger)
+        return (NodeModels(own: own, files: files, logger: logger), reranking)
     }
 
     /// - Returns: where this node listens for the others; nil for a cluster of one that nobody can join.

@@ -19,7 +19,7 @@ public struct RerankerChoice: Hashable, Sendable {
 
     /// nil: what `$MNEME_RERANK` says, else `on` if the model is there. With `on` or `request` it has to be there.
     public var use: Use?
-    /// nil: where `mneme model fetch` puts it.
+    /// A directory, or the name of a known reranker; nil: all that `mneme model fetch` has fetched.
     public var directory: String?
     public var options = RerankingService.Options()
 
@@ -28,23 +28,21 @@ public struct RerankerChoice: Hashable, Sendable {
         options.threads = min(4, max(1, ProcessInfo.processInfo.activeProcessorCount / 2))
     }
 
-    /// - Parameter embedder: the node's own. Without one it reranks only when told to.
+    /// - Parameter hasEmbedder: the node has a model, or the files of one that its cluster may choose. Without any it
+    ///   reranks only when told to.
     /// - Throws: when a reranker that was asked for, or found in the usual place, cannot be used.
     func open(
-        beside embedder: (any TextEmbedding)?, logger: Logger,
-        environment: [String: String] = ProcessInfo.processInfo.environment
+        hasEmbedder: Bool, logger: Logger, environment: [String: String] = ProcessInfo.processInfo.environment
     ) throws -> RerankingService? {
         let said = try use ?? Self.use(in: environment)
-        let model = embedder as? TextEmbedder
-        guard said != .off, said != nil || directory != nil || model != nil else { return nil }
+        guard said != .off, said != nil || directory != nil || hasEmbedder else { return nil }
         let folders = ModelFolders(environment: environment)
-        let rerankers =
-            try directory.map { [try Self.load(from: $0, logger)] }
-            ?? [KnownModel.defaultReranker, .multilingualReranker].compactMap { known in
-                try folders.installed(known).map { try Self.load(from: $0, expecting: known, logger) }
-            }
+        let rerankers = try load(from: folders, logger)
+        let forOtherLanguages = "`mneme model fetch \(KnownModel.multilingualReranker.name)`"
         guard let usual = rerankers.first else {
-            let advice = "`mneme model fetch \(KnownModel.defaultReranker.name)` fetches one"
+            let advice =
+                "`mneme model fetch \(KnownModel.defaultReranker.name)` fetches one for English, "
+                + "\(forOtherLanguages) one for other languages"
             guard said == nil else {
                 throw ModelProblem("reranking was asked for, but there is no reranker; \(advice)")
             }
@@ -55,21 +53,41 @@ public struct RerankerChoice: Hashable, Sendable {
         options.isDefault = said != .request
         options.yieldsToMultilingual = said == nil
         let multilingual = rerankers.first(where: \.isMultilingual)
-        if said == nil, multilingual == nil, model?.known?.isMultilingual == true {
-            let fetch = "mneme model fetch \(KnownModel.multilingualReranker.name)"
+        let mayBeMultilingual = KnownModel.embedders.contains { $0.isMultilingual && folders.installed($0) != nil }
+        if said == nil, multilingual == nil, mayBeMultilingual {
             logger.info(
-                "the reranker knows English only and reads on request; `\(fetch)` fetches one for other languages")
+                """
+                the reranker knows English only, and reads only on request while the multilingual model answers; \
+                \(forOtherLanguages) fetches one for that model
+                """)
         }
         return RerankingService(usual, multilingual: multilingual, options: options)
     }
 
-    private static func load(
-        from path: String, expecting known: KnownModel? = nil, _ logger: Logger
-    ) throws
-        -> TextReranker
-    {
+    /// - Returns: the one that was named, else all that were fetched, with the English one first.
+    private func load(from folders: ModelFolders, _ logger: Logger) throws -> [TextReranker] {
+        guard let directory else {
+            return try [KnownModel.defaultReranker, .multilingualReranker].filter { folders.installed($0) != nil }
+                .map { try Self.load($0, from: folders, logger) }
+        }
+        guard !ModelFolders.hasWeights(directory), let named = KnownModel.named(directory), named.role == .reranker
+        else { return [try Self.load(directory, logger)] }
+        return [try Self.load(named, from: folders, logger)]
+    }
+
+    private static func load(_ known: KnownModel, from folders: ModelFolders, _ logger: Logger) throws -> TextReranker {
+        let advice = "run `mneme model fetch \(known.name)`"
+        guard let path = folders.installed(known) else {
+            throw ModelProblem("the reranker \(known.name) is not here; \(advice)")
+        }
+        let reranker: TextReranker
+        do { reranker = try load(path, logger) } catch { throw ModelProblem("\(error); \(advice)") }
+        guard reranker.name == known.repository else { throw ModelProblem(otherWeightsThan: known, in: path) }
+        return reranker
+    }
+
+    private static func load(_ path: String, _ logger: Logger) throws(EmbeddingError) -> TextReranker {
         let reranker = try TextReranker(directory: path)
-        if let known, reranker.name != known.repository { throw ModelProblem(otherWeightsThan: known, in: path) }
         logger.info("reranker \(reranker.name) from \(path), \(reranker.kernelName)")
         return reranker
     }

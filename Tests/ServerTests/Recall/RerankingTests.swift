@@ -137,6 +137,20 @@ private final class NumberReranker: TextReranking {
         }
     }
 
+    @Test func `speakers and questions are known in other scripts`() throws {
+        func turn(_ content: String) -> Memory {
+            Memory(
+                id: content, tier: .long, namespace: "n", title: "t", content: content, tags: [], priority: 5,
+                confidence: 1, source: "api", accessCount: 0, createdAt: "2026-01-01T00:00:00+00:00",
+                updatedAt: "2026-01-01T00:00:00+00:00", lastAccessedAt: nil, expiresAt: nil, metadata: "{}", version: 1)
+        }
+        let turns = ["小明：你周末去了哪个城市？", "小红：杭州。", "İpek: Evet.", "Işıl: أين؟"].map(turn)
+        for (question, speaker) in [("小红周末去了哪个城市？", 1), ("ipek ne dedi", 2), ("ışıl ne dedi", 3)] {
+            #expect(Turns.areByNamed(turns, in: question) == turns.indices.map { $0 == speaker }, "\(question)")
+        }
+        #expect(turns.map { Turns.isReply(turns[1], to: $0) } == [true, false, false, true])
+    }
+
     @Test func `a reply gains from the turn that asked, and what follows a statement does not`() async throws {
         let asked = try await Self.shares([("a", "Which boat, 20?"), ("b", "That boat, 0")], "boat")
         let told = try await Self.shares([("a", "Which boat, 20."), ("b", "That boat, 0")], "boat")
@@ -234,10 +248,14 @@ private final class NumberReranker: TextReranking {
                 return "\(error)"
             }
         }
-        let reranker = { try RerankerChoice().open(beside: nil, logger: logger, environment: $0) as Any? }
+        let reranker = { try RerankerChoice().open(hasEmbedder: false, logger: logger, environment: $0) as Any? }
         #expect(problem(reranker, [:]) == "none" && problem(reranker, ["MNEME_RERANK": " OFF"]) == "none")
         #expect(problem(reranker, ["MNEME_RERANK": "request"]).contains("mneme model fetch ms-marco-MiniLM-L6-v2"))
         #expect(problem(reranker, ["MNEME_RERANK": "maybe"]).contains("on, request or off"))
+        var named = RerankerChoice()
+        named.directory = "mmarco-mMiniLMv2-L12-H384-v1"
+        let byName = { try named.open(hasEmbedder: true, logger: logger, environment: $0) as Any? }
+        #expect(problem(byName, [:]).contains("mneme model fetch mmarco-mMiniLMv2-L12-H384-v1"))
         let embedder = { try ModelChoice.usual.open(logger: logger, environment: $0) as Any? }
         #expect(problem(embedder, ["MNEME_MODEL": "E5-small-v2"]).contains("mneme model fetch e5-small-v2"))
         #expect(problem(embedder, ["MNEME_MODEL": "ms-marco-MiniLM-L6-v2"]).contains("there are all-MiniLM-L6-v2"))
