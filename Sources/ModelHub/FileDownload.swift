@@ -10,6 +10,8 @@ struct FileDownload {
     private static let redirectsMax = 8
 
     let address: HubAddress
+    /// Is asked if `address` answers 404.
+    let fallback: HubAddress
     let byteCount: Int
     /// What has come so far; open for writing.
     let file: FileHandle
@@ -65,6 +67,8 @@ struct FileDownload {
         switch response.status {
         case 301, 302, 303, 307, 308:
             return try place.following(response.header("location"))
+        case 404 where place == address:
+            return fallback
         case 200:
             // A server need not know ranges.
             try file.truncate(atOffset: 0)

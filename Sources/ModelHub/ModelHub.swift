@@ -47,7 +47,11 @@ public struct ModelHub: Sendable {
 
     /// Where a file of a model is published.
     public func url(of file: KnownModel.File, in model: KnownModel) -> String {
-        "\(base)/\(model.repository)/resolve/\(model.revision)/\(file.name)"
+        url(of: file, in: model, at: model.revision)
+    }
+
+    private func url(of file: KnownModel.File, in model: KnownModel, at revision: String) -> String {
+        "\(base)/\(model.repository)/resolve/\(revision)/\(file.name)"
     }
 
     public static func presence(of model: KnownModel, in folder: String) -> Presence {
@@ -88,12 +92,17 @@ public struct ModelHub: Sendable {
     private func fetch(
         _ file: KnownModel.File, of model: KnownModel, to path: String, _ observe: @escaping (Event) -> Void
     ) async throws {
-        guard let address = HubAddress(url(of: file, in: model)) else { throw HubError("\(base) is no address") }
+        // A mirror may know the main branch only. What it has there is good if it has the pinned SHA-256.
+        guard let address = HubAddress(url(of: file, in: model)),
+            let fallback = HubAddress(url(of: file, in: model, at: "main"))
+        else { throw HubError("\(base) is no address") }
         let partial = path + Self.partialSuffix
         let descriptor = open(partial, O_WRONLY | O_CREAT | O_CLOEXEC, 0o644)
         guard descriptor >= 0 else { throw Self.systemError("cannot write \(partial)") }
         let handle = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
-        let download = FileDownload(address: address, byteCount: file.byteCount, file: handle, options: options) {
+        let download = FileDownload(
+            address: address, fallback: fallback, byteCount: file.byteCount, file: handle, options: options
+        ) {
             observe(.progress(file, byteCount: $0))
         }
         var isResumed = try handle.seekToEnd() > 0

@@ -95,6 +95,15 @@ import Testing
         }
     }
 
+    @Test func `a mirror that knows only the main branch will do`() async throws {
+        try await Self.run {
+            $0.target.contains("/resolve/main/") ? Self.serve($0) : .json(404, "")
+        } body: { stage in
+            _ = try await stage.fetch()
+            #expect(stage.isComplete && stage.server.requests.count == 4)
+        }
+    }
+
     @Test func `a connection that breaks within the body is made again`() async throws {
         try await Self.run {
             $0.connection > 1 ? Self.serve($0) : .rawThenClose("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n0123")
@@ -123,7 +132,7 @@ import Testing
     @Test(arguments: [
         (ScriptedNode.Reply.json(200, String(content.reversed())), "another SHA-256", 1),
         (.json(200, content + "!"), "something else", 1), (.json(200, "<html>log in</html>"), "something else", 1),
-        (.json(404, ""), "answers 404", 1), (.json(503, ""), "answers 503", 4), (.rawThenClose(""), "closed", 4),
+        (.json(404, ""), "answers 404", 2), (.json(503, ""), "answers 503", 4), (.rawThenClose(""), "closed", 4),
         (.json(302, "", headers: ["Location: /again"]), "more than 8 times", 9),
         (.json(302, "", headers: ["Location: gopher:nothing"]), "no http or https", 1),
     ])
