@@ -27,7 +27,7 @@ PACKING_PACKAGES := dpkg-dev python3 ca-certificates libicu-dev
 TRYING_PACKAGES := debootstrap systemd-container skopeo umoci procps dnsmasq-base iproute2 python3-yaml
 # The cache that the models are fetched into and packed from, or "none".
 PACKED_MODEL ?= .build/packed
-MULTILINGUAL_MODEL := paraphrase-multilingual-MiniLM-L12-v2
+MULTILINGUAL_MODEL := paraphrase-multilingual-mpnet-base-v2
 MULTILINGUAL_RERANKER := mmarco-mMiniLMv2-L12-H384-v1
 # Passed on to the run over the mutants.
 MUTANT_ARGUMENTS ?= --trials 3
@@ -92,7 +92,7 @@ eval: build model ## ask questions with known answers, for each ranking, before 
 	@.build/release/mneme-eval --serve $(RELEASE) $(ARGUMENTS)
 
 .PHONY: eval-languages
-eval-languages: build ## the same questions in eleven languages and across two, with the multilingual models (952 MB)
+eval-languages: build ## the same questions in eleven languages and across two, with the multilingual models (1.6 GB)
 	@$(RELEASE) model fetch $(MULTILINGUAL_MODEL) $(MULTILINGUAL_RERANKER)
 	scripts/swift build -c release --product mneme-eval
 	@MNEME_MODEL=$(MULTILINGUAL_MODEL) .build/release/mneme-eval --serve $(RELEASE) --languages \

@@ -79,6 +79,7 @@ def rows():
         tokenizer_file=transformers.utils.cached_file(place(repository), "tokenizer.json"))
     assert all(published.encode(text) == ids_of(text) for text in LANGUAGES[:-1]), "the two tokenisers differ"
     yield from vectors(repository, LANGUAGES[:4], ids_of)
+    yield from vectors("sentence-transformers/paraphrase-multilingual-mpnet-base-v2", LANGUAGES[:4] + TEXTS[-1:], ids_of)
     with open(os.path.join(FIXTURES, "sentences.json"), encoding="utf-8") as file:
         sentences = [text for text in json.load(file) if len(text) < 200 and not text.isascii()]
     for text in LANGUAGES[4:] + TEXTS + ["", " "] + sentences:

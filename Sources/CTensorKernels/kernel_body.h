@@ -187,12 +187,11 @@ INLINED void VARIANT(soften)(float *scores, size_t tokens, float *factors) {
 
 // One head for up to TILE_WIDTH queries. Each query has a lane of its own, so that the softmax never sums across lanes.
 INLINED void VARIANT(attend)(const float *queries, size_t count, size_t stride, const float *keys, const float *values,
-                             size_t tokens, float *scores, float *output, size_t output_stride) {
-    enum { width = MNEME_PANEL_WIDTH };
+                             size_t tokens, const int width, float *scores, float *output, size_t output_stride) {
     // log2(e) / sqrt(width): the exponential is one of base two.
-    const float scale = 1.44269504088896341f / 5.65685424949238020f;
-    float columns[width * TILE_WIDTH] __attribute__((aligned(64))), factors[TILE_WIDTH];
-    if (count < TILE_WIDTH) __builtin_memset(columns, 0, sizeof columns);
+    const float scale = 1.44269504088896341f / __builtin_sqrtf((float)width);
+    float columns[MNEME_HEAD_WIDTH_MAX * TILE_WIDTH] __attribute__((aligned(64))), factors[TILE_WIDTH];
+    if (count < TILE_WIDTH) __builtin_memset(columns, 0, (size_t)width * TILE_WIDTH * sizeof(float));
     for (size_t query = 0; query < count; query++)
 #pragma clang loop unroll(full)
         for (int index = 0; index < width; index++)
@@ -217,9 +216,9 @@ INLINED void VARIANT(attend)(const float *queries, size_t count, size_t stride, 
         }
 }
 
-KERNEL void VARIANT(attention)(const float *joined, size_t tokens, size_t queries, size_t heads, float *scratch,
-                               float *output) {
-    const size_t width = MNEME_PANEL_WIDTH, row_length = heads * width, stride = 3 * row_length;
+INLINED void VARIANT(attention_of)(const float *joined, size_t tokens, size_t queries, size_t heads, const size_t width,
+                                   float *scratch, float *output) {
+    const size_t row_length = heads * width, stride = 3 * row_length;
     float *keys = scratch, *values = keys + tokens * width, *scores = values + tokens * width;
     for (size_t head = 0; head < heads; head++, joined += width, output += width) {
         // Rows that lie `stride` apart would compete for a few sets of the nearest cache.
@@ -229,8 +228,17 @@ KERNEL void VARIANT(attention)(const float *joined, size_t tokens, size_t querie
         }
         for (size_t first = 0; first < queries; first += TILE_WIDTH)
             VARIANT(attend)(joined + first * stride, queries - first < TILE_WIDTH ? queries - first : TILE_WIDTH,
-                            stride, keys, values, tokens, scores, output + first * row_length, row_length);
+                            stride, keys, values, tokens, (int)width, scores, output + first * row_length, row_length);
     }
+}
+
+KERNEL void VARIANT(attention)(const float *joined, size_t tokens, size_t queries, size_t heads, size_t head_width,
+                               float *scratch, float *output) {
+    // With a constant width the loops over it are unrolled.
+    if (head_width == MNEME_PANEL_WIDTH)
+        VARIANT(attention_of)(joined, tokens, queries, heads, MNEME_PANEL_WIDTH, scratch, output);
+    else
+        VARIANT(attention_of)(joined, tokens, queries, heads, MNEME_HEAD_WIDTH_MAX, scratch, output);
 }
 
 KERNEL void VARIANT(add_normalize)(const float *left, const float *right, size_t rows, size_t width, const float *gain,

@@ -73,7 +73,7 @@ void mneme_pack_weights(const float *weights, size_t outputs, size_t inputs, flo
 
 size_t mneme_attention_scratch_count(size_t tokens) {
     // The keys and the values of one head, and the scores of the widest tile of any variant.
-    return tokens * 3 * MNEME_PANEL_WIDTH;
+    return tokens * (2 * MNEME_HEAD_WIDTH_MAX + MNEME_PANEL_WIDTH);
 }
 
 #include "integer_variants.h"

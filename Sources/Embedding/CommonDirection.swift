@@ -33,7 +33,7 @@ struct CommonDirection: Sendable {
 
     /// - Parameter vectors: those of `texts`, as questions and as texts.
     init(of vectors: [[Float]]) {
-        mean = (0..<TextEmbedder.dimension).map { index in vectors.reduce(0) { $0 + $1[index] } / Float(vectors.count) }
+        mean = vectors[0].indices.map { index in vectors.reduce(0) { $0 + $1[index] } / Float(vectors.count) }
     }
 
     /// - Returns: of length 1. What is taken out is shorter than that, so something is always left.

@@ -46,6 +46,8 @@ public struct KnownModel: Hashable, Sendable {
     var prefixes = (question: "", text: "")
     /// Its vectors all point nearly the same way, see `CommonDirection`.
     var hasCommonDirection = false
+    /// The network of an embedder. A reranker's is told by the names of its tensors.
+    var family = Encoder.Family.bert
 
     public var repository: String { "\(owner)/\(name)" }
     /// The weights come last: once they are in place, all is.
@@ -66,7 +68,9 @@ public struct KnownModel: Hashable, Sendable {
 }
 
 extension KnownModel {
-    public static let all = [defaultEmbedder, miniLML12, e5Small, multilingual, defaultReranker, multilingualReranker]
+    public static let all = [
+        defaultEmbedder, miniLML12, e5Small, multilingual, multilingualBase, defaultReranker, multilingualReranker,
+    ]
 
     public static let defaultEmbedder = KnownModel(
         owner: "sentence-transformers", name: "all-MiniLM-L6-v2", revision: "1110a243fdf4706b3f48f1d95db1a4f5529b4d41",
@@ -89,6 +93,13 @@ extension KnownModel {
         revision: "e8f8c211226b894fcb81acc59f3b34ba3efd5f42", role: .embedder, summary: "50 languages, 12 layers",
         vocabulary: multilingualVocabulary,
         weights: weights(470_641_600, "eaa086f0ffee582aeb45b36e34cdd1fe2d6de2bef61f8a559a1bbc9bd955917b"))
+
+    static let multilingualBase = KnownModel(
+        owner: "sentence-transformers", name: "paraphrase-multilingual-mpnet-base-v2",
+        revision: "4328cf26390c98c5e3c738b4460a05b95f4911f5", role: .embedder,
+        summary: "50 languages, 12 wide layers; finds more, at four times the cost", vocabulary: multilingualVocabulary,
+        weights: weights(1_112_201_288, "b5722100700c48b74c9c199c5f39ff9493c94d1497f719e791d4bc3861d7714a"),
+        family: .robertaBase)
 
     public static let defaultReranker = KnownModel(
         owner: "cross-encoder", name: "ms-marco-MiniLM-L6-v2", revision: "233902d25c440f23af6f7d6e94d2946bac0bee0a",

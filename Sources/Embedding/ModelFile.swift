@@ -7,7 +7,7 @@ import JSON
 struct ModelFile: Sendable {
     /// Far above a real header (11 KB for this model), far below what would hurt to parse.
     static let headerByteCountMax = 1 << 20
-    static let byteCountMax = 1 << 30
+    static let byteCountMax = 1 << 31
 
     private struct Tensor {
         var type: String

@@ -3,17 +3,21 @@ import Synchronization
 /// Scratch memory, lent to one embedding call at a time.
 ///
 /// A caller never waits: if no buffer is idle, the pool makes another. After a burst it keeps at most `idleMax` of them
-/// (3 MB each).
+/// (3 MB each for a MiniLM).
 final class ScratchPool: Sendable {
     private let idleMax: Int
-    private let idle = Mutex<[MiniLMScratch]>([])
+    private let family: Encoder.Family
+    private let idle = Mutex<[EncoderScratch]>([])
 
-    init(idleMax: Int) { self.idleMax = idleMax }
+    init(idleMax: Int, for family: Encoder.Family) {
+        self.idleMax = idleMax
+        self.family = family
+    }
 
     var idleCount: Int { idle.withLock { $0.count } }
 
-    func with<Result>(_ body: (MiniLMScratch) -> Result) -> Result {
-        let scratch = idle.withLock { $0.popLast() } ?? MiniLMScratch()
+    func with<Result>(_ body: (EncoderScratch) -> Result) -> Result {
+        let scratch = idle.withLock { $0.popLast() } ?? EncoderScratch(for: family)
         // The one used last is the one whose memory is still in the caches.
         defer { idle.withLock { if $0.count < idleMax { $0.append(scratch) } } }
         return body(scratch)

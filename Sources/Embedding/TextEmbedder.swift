@@ -1,4 +1,4 @@
-/// Turns texts into unit vectors with a MiniLM.
+/// Turns texts into unit vectors with a small transformer.
 ///
 /// A call computes on its caller's thread and starts no other, so the caller controls parallelism. Different models
 /// must have different tags, because their vectors cannot be compared.
@@ -16,7 +16,7 @@ protocol Tokenizer: Sendable {
 
 public final class TextEmbedder: Sendable {
     /// Floats per vector.
-    public static let dimension = MiniLMModel.width
+    public var dimension: Int { model.width }
 
     /// Names inside the model directory.
     public static let weightsName = "model.safetensors"
@@ -30,17 +30,17 @@ public final class TextEmbedder: Sendable {
     /// accepted.
     public let modelTag: String
 
-    /// Which model the weights are; nil for any other training of the architecture, which is taken for English.
+    /// Which model the weights are; nil for any other training of a MiniLM, which is taken for English.
     public let known: KnownModel?
 
     /// The instruction set and the kind of numbers, for the log: "AVX2, 8 bits" or "NEON, floats", for example.
     public let kernelName: String
 
     private let tokenizer: any Tokenizer
-    private let model: MiniLMModel
+    private let model: Encoder
     private let prefixes: (question: String, text: String)
     private let common: CommonDirection?
-    private let scratches = ScratchPool(idleMax: 4)
+    private let scratches: ScratchPool
 
     /// - Parameter directory: holds `model.safetensors` and the vocabulary that belongs to it.
     /// - Throws: names the file that is missing or wrong.
@@ -70,12 +70,15 @@ public final class TextEmbedder: Sendable {
         file: ModelFile, hash: String, known: KnownModel?, tokenizer: any Tokenizer, kernels: Kernels,
         integers: IntegerKernels? = nil
     ) throws(EmbeddingError) {
-        let model = try MiniLMModel(
-            file: file, tokenCount: tokenizer.vocabularyCount, kernels: kernels.table, integers: integers?.table)
+        let model = try Encoder(
+            file: file, family: known?.family ?? .bert, tokenCount: tokenizer.vocabularyCount, kernels: kernels.table,
+            integers: integers?.table)
+        scratches = ScratchPool(idleMax: 4, for: model.family)
         let prefixes = known?.prefixes ?? (question: "", text: "")
         if known?.hasCommonDirection == true {
             let texts = CommonDirection.texts.flatMap { [prefixes.question + $0, prefixes.text + $0] }
-            common = CommonDirection(of: TextEmbedder.vectors(of: texts, tokenizer, model, MiniLMScratch()))
+            common = CommonDirection(
+                of: TextEmbedder.vectors(of: texts, tokenizer, model, EncoderScratch(for: model.family)))
         } else {
             common = nil
         }
@@ -111,13 +114,13 @@ public final class TextEmbedder: Sendable {
     func ids(of text: String) -> [Int32] { tokenizer.ids(of: text) }
 
     private static func vectors(
-        of texts: [String], _ tokenizer: any Tokenizer, _ model: MiniLMModel, _ scratch: MiniLMScratch
+        of texts: [String], _ tokenizer: any Tokenizer, _ model: Encoder, _ scratch: EncoderScratch
     ) -> [[Float]] {
         var vectors: [[Float]] = []
         vectors.reserveCapacity(texts.count)
-        MiniLMScratch.forEachPass(of: texts.lazy.map { tokenizer.ids(of: $0) }) { pass in
+        EncoderScratch.forEachPass(of: texts.lazy.map { tokenizer.ids(of: $0) }) { pass in
             model.embed(pass[...], scratch: scratch) {
-                vectors.append(Array(UnsafeBufferPointer(start: $0, count: dimension)))
+                vectors.append(Array(UnsafeBufferPointer(start: $0, count: model.width)))
             }
             return true
         }
@@ -125,7 +128,7 @@ public final class TextEmbedder: Sendable {
     }
 }
 
-extension MiniLMScratch {
+extension EncoderScratch {
     /// Groups texts, in their order, into passes.
     /// - Parameters:
     ///   - tokensEnough: a pass with so many tokens takes no further text.

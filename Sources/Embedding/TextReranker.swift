@@ -27,10 +27,10 @@ public final class TextReranker: Sendable {
     public let isMultilingual: Bool
 
     private let tokenizer: any Tokenizer
-    private let model: MiniLMModel
+    private let model: Encoder
     /// The pooler, packed, and the classifier.
     private let head: (weights: [Float], bias: [Float], output: [Float], outputBias: Float)
-    private let scratches = ScratchPool(idleMax: 4)
+    private let scratches: ScratchPool
 
     /// - Parameter directory: holds `model.safetensors` and the vocabulary that belongs to it.
     /// - Throws: names the file that is missing or wrong.
@@ -46,8 +46,10 @@ public final class TextReranker: Sendable {
 
     /// - Parameter integers: nil computes in floats, which tests hold the integers to.
     init(file: ModelFile, tokenizer: any Tokenizer, integers: IntegerKernels?) throws(EmbeddingError) {
-        let width = MiniLMModel.width
         isMultilingual = try TextReranker.isRoberta(file)
+        let family: Encoder.Family = isMultilingual ? .robertaWithHead : .bertWithHead
+        let width = family.width
+        scratches = ScratchPool(idleMax: 4, for: family)
         let (dense, output) =
             isMultilingual ? ("classifier.dense", "classifier.out_proj") : ("bert.pooler.dense", "classifier")
         let pooler = try file.tensor("\(dense).weight", shape: [width, width])
@@ -58,8 +60,8 @@ public final class TextReranker: Sendable {
             output: try file.tensor("\(output).weight", shape: [1, width]),
             outputBias: try file.tensor("\(output).bias", shape: [1])[0]
         )
-        model = try MiniLMModel(
-            file: file, family: isMultilingual ? .robertaWithHead : .bertWithHead,
+        model = try Encoder(
+            file: file, family: family,
             tokenCount: tokenizer.vocabularyCount, kernels: (integers?.floats ?? .fastest).table,
             integers: integers?.table)
         let hash = try file.contentHash().hexadecimal
@@ -88,7 +90,7 @@ public final class TextReranker: Sendable {
             TextReranker.cut(first + tokenizer.ids(of: text).dropFirst(), to: WordPiece.tokensMax)
         }
         scratches.with { scratch in
-            MiniLMScratch.forEachPass(of: pairs, tokensEnough: TextReranker.passTokensEnough) { pass in
+            EncoderScratch.forEachPass(of: pairs, tokensEnough: TextReranker.passTokensEnough) { pass in
                 let states = model.firstStates(pass[...], secondSegmentStart: first.count, scratch: scratch)
                 return take(logits(of: states, count: pass.count, scratch: scratch))
             }
@@ -100,8 +102,8 @@ public final class TextReranker: Sendable {
         ids.count <= count ? ids : Array(ids.prefix(count - 1) + ids.suffix(1))
     }
 
-    private func logits(of states: UnsafePointer<Float>, count: Int, scratch: MiniLMScratch) -> [Float] {
-        let width = MiniLMModel.width
+    private func logits(of states: UnsafePointer<Float>, count: Int, scratch: EncoderScratch) -> [Float] {
+        let width = model.width
         model.kernels.linear(states, count, width, head.weights, head.bias, width, MNEME_ACTIVATION_NONE, scratch.wide)
         return (0..<count).map { row in
             var logit = head.outputBias

@@ -25,9 +25,11 @@ extension TextReranker {
     }
 
     /// A file of one layer, whose numbers lie at an odd address.
-    private static func file(prefix: String) throws -> ModelFile {
-        let (width, inner, layer) = (MiniLMModel.width, MiniLMModel.innerWidth, "encoder.layer.0.")
-        var shapes = [("word", vocabulary.count), ("position", 512), ("token_type", 2)].map {
+    private static func file(prefix: String, family: Encoder.Family = .bert) throws -> ModelFile {
+        let (width, inner, layer) = (family.width, family.innerWidth, "encoder.layer.0.")
+        var shapes = [
+            ("word", vocabulary.count), ("position", 512 + family.firstPosition), ("token_type", family.segmentCount),
+        ].map {
             ("\(prefix)embeddings.\($0)_embeddings.weight", [$1, width])
         }
         var steps = ["self.query", "self.key", "self.value", "output.dense"].map {
@@ -82,15 +84,18 @@ extension TextReranker {
         #expect(passes == [2, 1])
     }
 
-    @Test func `vectors of 8-bit weights have a cosine of at least 0.999 to those of floats`() throws {
-        let (file, tokenizer) = try (Self.embedderFile.get(), Self.tokenizer())
+    @Test(arguments: [false, true])
+    func `vectors of 8-bit weights have a cosine of at least 0.999 to those of floats`(isWide: Bool) throws {
+        let family: Encoder.Family = isWide ? .robertaBase : .bert
+        let file = try isWide ? Self.file(prefix: "", family: family) : Self.embedderFile.get()
+        let tokenizer = try Self.tokenizer()
         func vector(_ integers: IntegerKernels?) throws -> [Float] {
-            let model = try MiniLMModel(
-                file: file, tokenCount: tokenizer.vocabularyCount, kernels: Kernels.fastest.table,
+            let model = try Encoder(
+                file: file, family: family, tokenCount: tokenizer.vocabularyCount, kernels: Kernels.fastest.table,
                 integers: integers?.table)
             var vector: [Float] = []
-            model.embed([tokenizer.ids(of: "sea hill")], scratch: MiniLMScratch()) {
-                vector = Array(UnsafeBufferPointer(start: $0, count: MiniLMModel.width))
+            model.embed([tokenizer.ids(of: "sea hill")], scratch: EncoderScratch(for: family)) {
+                vector = Array(UnsafeBufferPointer(start: $0, count: family.width))
             }
             return vector
         }

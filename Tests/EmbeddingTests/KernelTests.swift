@@ -71,35 +71,37 @@ struct KernelTests {
         }
     }
 
-    @Test("attention for every number of tokens around the panel width", arguments: [1, 2, 5, 31, 32, 33, 65])
-    func attention(_ tokens: Int) {
+    @Test(
+        "attention for every number of tokens around the panel width", arguments: [1, 2, 5, 31, 32, 33, 65], [32, 64])
+    func attention(_ tokens: Int, headWidth width: Int) {
         let heads = 2
-        let joined = KernelTests.numbers(tokens * 3 * heads * 32, seed: 3).map { $0 * 3 }
+        let joined = KernelTests.numbers(tokens * 3 * heads * width, seed: 3).map { $0 * 3 }
         func value(_ token: Int, _ part: Int, _ head: Int, _ index: Int) -> Double {
-            Double(joined[((token * 3 + part) * heads + head) * 32 + index])
+            Double(joined[((token * 3 + part) * heads + head) * width + index])
         }
         for kernels in Kernels.available {
-            var output = [Float](repeating: 77, count: tokens * heads * 32 + 32)
+            var output = [Float](repeating: 77, count: tokens * heads * width + width)
             var scratch = [Float](repeating: .nan, count: mneme_attention_scratch_count(tokens))
-            kernels.table.attention(joined, tokens, 1, heads, &scratch, &output)
-            let first = output.prefix(heads * 32)
-            #expect(output.dropFirst(heads * 32).allSatisfy { $0 == 77 })
-            kernels.table.attention(joined, tokens, tokens, heads, &scratch, &output)
+            kernels.table.attention(joined, tokens, 1, heads, width, &scratch, &output)
+            let first = output.prefix(heads * width)
+            #expect(output.dropFirst(heads * width).allSatisfy { $0 == 77 })
+            kernels.table.attention(joined, tokens, tokens, heads, width, &scratch, &output)
             #expect(output.starts(with: first))
             for token in 0..<tokens {
                 let head = token % heads
                 let scores = (0..<tokens).map { other in
-                    (0..<32).reduce(0) { $0 + value(token, 0, head, $1) * value(other, 1, head, $1) } / 32.squareRoot()
+                    (0..<width).reduce(0) { $0 + value(token, 0, head, $1) * value(other, 1, head, $1) }
+                        / Double(width).squareRoot()
                 }
                 let highest = scores.max() ?? 0
                 let shares = scores.map { exp($0 - highest) }
-                let index = token * 5 % 32
+                let index = token * 5 % width
                 let mixed = (0..<tokens).reduce(0) { $0 + shares[$1] * value($1, 2, head, index) }
                 let wanted = mixed / shares.reduce(0, +)
-                let found = Double(output[(token * heads + head) * 32 + index])
+                let found = Double(output[(token * heads + head) * width + index])
                 #expect(abs(found - wanted) < 1e-5, "\(kernels.name) \(token)")
             }
-            #expect(output[(tokens * heads * 32)...].allSatisfy { $0 == 77 })
+            #expect(output[(tokens * heads * width)...].allSatisfy { $0 == 77 })
         }
     }
 

@@ -16,7 +16,9 @@ import Testing
             .filter { $0["model"]?.stringValue == model.repository }
     }
 
-    private static let embedders = [KnownModel.miniLML12, .e5Small, .multilingual].filter { folder($0) != nil }
+    private static let embedders = [KnownModel.miniLML12, .e5Small, .multilingual, .multilingualBase].filter {
+        folder($0) != nil
+    }
     private static let rerankers = [KnownModel.defaultReranker, .multilingualReranker].filter { folder($0) != nil }
 
     @Test func `a model is found by its name as people type or paste it`() {

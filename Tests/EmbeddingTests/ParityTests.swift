@@ -25,7 +25,7 @@ struct ParityTests {
         #expect(references.count >= 150)
         var least = 1.0
         for (reference, vector) in zip(references, embedder.embed(references.map(\.text))) {
-            #expect(vector.count == TextEmbedder.dimension)
+            #expect(vector.count == 384)
             let parity = cosine(vector, reference.vector)
             least = min(least, parity)
             #expect(parity >= 0.99999, "\(reference.text.prefix(80))")

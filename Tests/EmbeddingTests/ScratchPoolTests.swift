@@ -7,7 +7,7 @@ import Testing
 struct ScratchPoolTests {
     @Test("calls at the same time get different scratches; what is idle is used again, up to the limit")
     func lending() {
-        let pool = ScratchPool(idleMax: 2)
+        let pool = ScratchPool(idleMax: 2, for: .bert)
         let places = pool.with { first in
             pool.with { second in pool.with { third in [first.state, second.state, third.state] } }
         }

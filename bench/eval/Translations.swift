@@ -10,12 +10,15 @@ struct Translation {
         var topic: String
     }
 
+    /// The items that weights may be tuned on come first.
+    private static let developmentCount = 30
+
     private let code: String
     private var items: [Item] = []
     private var distractors: [String] = []
     private var namespace: String { "notes-\(code)" }
 
-    private init(_ section: TextSection) throws {
+    private init(_ section: TextSection, _ split: WordSplit) throws {
         code = section.heading
         for line in section.lines {
             let fields = line.split(separator: " | ").map(String.init)
@@ -27,10 +30,12 @@ struct Translation {
                 throw EvalError("languages.txt has a line that is neither a memory nor a distractor: \(line)")
             }
         }
+        if split == .development { items = Array(items.prefix(Self.developmentCount)) }
+        if split == .heldOut { items = Array(items.dropFirst(Self.developmentCount)) }
     }
 
     static func labelled(_ timetable: Timetable, _ draw: inout Draw) throws -> LabelledSet {
-        let all = try TextSection.all(in: "languages.txt").map(Translation.init)
+        let all = try TextSection.all(in: "languages.txt").map { [split = draw.split] in try Translation($0, split) }
         guard let english = all.first, all.allSatisfy({ $0.items.count == english.items.count }) else {
             throw EvalError("the languages of languages.txt do not have the same number of memories")
         }
@@ -45,7 +50,7 @@ struct Translation {
         let pairs = all.map { ($0, $0) } + others.map { ($0, english) } + others.map { (english, $0) }
         for (asking, stored) in pairs {
             let isSame = asking.code == stored.code
-            set.questions += draw.split.part(of: Array(zip(asking.items, ids[stored.code] ?? []))).map { item, id in
+            set.questions += zip(asking.items, ids[stored.code] ?? []).map { item, id in
                 EvalQuestion(
                     kind: isSame ? .oneLanguage : .twoLanguages, text: item.question, namespace: stored.namespace,
                     evidence: [id], language: isSame ? asking.code : "\(asking.code) asks \(stored.code)")

@@ -9,14 +9,17 @@
 extern "C" {
 #endif
 
-/// Columns per panel of packed weights; also the width of an attention head. The same for every variant.
+/// Columns per panel of packed weights. The same for every variant.
 #define MNEME_PANEL_WIDTH 32
+
+/// An attention head is as wide as a panel, or this wide.
+#define MNEME_HEAD_WIDTH_MAX 64
 
 /// The product in integers rotates its inputs in blocks of so many.
 #define MNEME_ROTATION_WIDTH 128
 
 /// The most inputs that the product in integers takes.
-#define MNEME_INPUTS_MAX 1536
+#define MNEME_INPUTS_MAX 3072
 
 /// What is done to a product after the bias was added.
 typedef enum mneme_activation {
@@ -36,10 +39,10 @@ typedef struct mneme_kernels {
                             float *_Nonnull output);
 
     /// Attention of the first `queries` tokens of one text to all of its tokens. `joined` is
-    /// [tokens][3][heads][panel width]: queries, keys, values; `output` is [queries][heads][panel width]. `scratch`
+    /// [tokens][3][heads][head_width]: queries, keys, values; `output` is [queries][heads][head_width]. `scratch`
     /// holds mneme_attention_scratch_count(tokens) floats.
     void (*_Nonnull attention)(const float *_Nonnull joined, size_t tokens, size_t queries, size_t heads,
-                               float *_Nonnull scratch, float *_Nonnull output);
+                               size_t head_width, float *_Nonnull scratch, float *_Nonnull output);
 
     /// output = layer norm of (left + right), row by row. `output` may be `left` or `right`. `width`: a multiple of 16.
     void (*_Nonnull add_normalize)(const float *_Nonnull left, const float *_Nonnull right, size_t rows, size_t width,

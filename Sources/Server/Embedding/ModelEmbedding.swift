@@ -8,7 +8,7 @@ import Operations
 import StateMachine
 
 extension TextEmbedder: TextEmbedding {
-    public var model: VectorModel { VectorModel(tag: modelTag, dimension: TextEmbedder.dimension) }
+    public var model: VectorModel { VectorModel(tag: modelTag, dimension: dimension) }
 }
 
 /// Which model a node is to use, until its cluster chooses one.

@@ -51,7 +51,7 @@ struct EmbedCommand {
 
     /// How many vectors at the beginning of a file belong to these texts.
     private func keptCount(_ path: String, _ texts: [String], _ embedder: TextEmbedder) throws -> Int {
-        let file = try VectorFile(path: path, dimension: TextEmbedder.dimension)
+        let file = try VectorFile(path: path, dimension: embedder.dimension)
         let last = min(file.count, texts.count) - 1
         guard last >= 0 else { return 0 }
         for row in [0, last] where file.vector(row) != embedder.embed(texts[row]) { return 0 }
@@ -60,7 +60,7 @@ struct EmbedCommand {
 
     private func extend(_ path: String, from kept: Int, _ texts: [String], _ embedder: TextEmbedder) async throws {
         let output = try FileHandle(forUpdating: URL(fileURLWithPath: path))
-        let vectorBytes = TextEmbedder.dimension * MemoryLayout<Float>.stride
+        let vectorBytes = embedder.dimension * MemoryLayout<Float>.stride
         try output.truncate(atOffset: UInt64(kept * vectorBytes))
         try output.seekToEnd()
         let started = ContinuousClock.now

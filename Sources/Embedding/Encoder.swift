@@ -1,21 +1,19 @@
-/// The weights of a MiniLM, laid out for the kernels: a BERT of width 384 with any number of layers and of words.
+/// The weights of a BERT, laid out for the kernels, with any number of layers and of words.
 ///
 /// Matrices are copied into a packed layout, as floats or rounded to 8 bits; word vectors are read in place from the
 /// mapped file. Nothing changes after `init`, so threads can share a model. A file whose tensors differ from the
 /// architecture is refused.
 import CTensorKernels
 
-final class MiniLMModel: @unchecked Sendable {
+final class Encoder: @unchecked Sendable {
     // Sendable: every property is `let`; the memory behind the pointers is written in `init` only, before anyone else can
     // see the object, and lives as long as `file` and `arena`, which the object holds.
 
-    static let width = 384
     static let headCount = 12
-    static let innerWidth = 1536
     /// The model knows 512 positions; no text has more tokens than this.
     static let positionCount = WordPiece.tokensMax
 
-    /// What differs between the networks that the models were distilled from.
+    /// What differs between the networks that the models were made from. The defaults are those of a MiniLM.
     struct Family {
         /// Stands before the name of every tensor.
         var prefix = ""
@@ -24,11 +22,16 @@ final class MiniLMModel: @unchecked Sendable {
         var segmentCount = 2
         /// Is added to the variance in a layer norm.
         var epsilon: Float = 1e-12
+        /// Floats for each token: 384 or 768.
+        var width = 384
+
+        var innerWidth: Int { 4 * width }
 
         static let bert = Family()
         static let bertWithHead = Family(prefix: "bert.")
         /// RoBERTa counts positions from behind its padding token, and marks no segments.
         static let robertaWithHead = Family(prefix: "roberta.", firstPosition: 2, segmentCount: 1, epsilon: 1e-5)
+        static let robertaBase = Family(firstPosition: 2, segmentCount: 1, epsilon: 1e-5, width: 768)
     }
 
     /// A fully connected step.
@@ -58,7 +61,7 @@ final class MiniLMModel: @unchecked Sendable {
     /// What multiplies by the matrices; nil: `kernels` does, in floats.
     let integers: mneme_integer_kernels?
     let vocabularyCount: Int
-    let epsilon: Float
+    let family: Family
     let words: UnsafeRawBufferPointer
     /// Position and segment vectors, added up: all positions of segment 0, then all of segment 1.
     let positions: UnsafePointer<Float>
@@ -76,14 +79,14 @@ final class MiniLMModel: @unchecked Sendable {
         // Some models have more rows than their tokeniser has tokens. No file has room for more than the upper bound.
         let rows = file.shape(of: wordsName)?.first ?? 0
         vocabularyCount = max(tokenCount, min(rows, ModelFile.byteCountMax))
-        words = try file.bytes(of: wordsName, shape: [vocabularyCount, MiniLMModel.width])
-        let loader = MiniLMLoader(file: file, family: family, integers: integers)
+        words = try file.bytes(of: wordsName, shape: [vocabularyCount, family.width])
+        let loader = EncoderLoader(file: file, family: family, integers: integers)
         positions = try loader.positions()
         inputNorm = try loader.norm("embeddings.LayerNorm")
         var layers: [Layer] = []
         for index in 0..<loader.layerCount { layers.append(try loader.layer(index)) }
         self.layers = layers
-        epsilon = family.epsilon
+        self.family = family
         self.kernels = kernels
         self.integers = integers
         self.file = file
@@ -97,20 +100,21 @@ final class MiniLMModel: @unchecked Sendable {
 }
 
 /// Reads tensors by name and packs the matrices.
-private struct MiniLMLoader {
+private struct EncoderLoader {
     private static let layerCountMax = 48
 
     let layerCount: Int
     let arena: FloatArena
     private let file: ModelFile
-    private let family: MiniLMModel.Family
+    private let family: Encoder.Family
     private let integers: mneme_integer_kernels?
-    private let width = MiniLMModel.width
-    private let inner = MiniLMModel.innerWidth
+    private let width: Int
+    private let inner: Int
 
-    init(file: ModelFile, family: MiniLMModel.Family, integers: mneme_integer_kernels?) {
+    init(file: ModelFile, family: Encoder.Family, integers: mneme_integer_kernels?) {
         self.file = file
         self.family = family
+        (width, inner) = (family.width, family.innerWidth)
         let prefix = family.prefix
         self.integers = integers
         // A file without any layer is refused when the first one is read.
@@ -122,14 +126,14 @@ private struct MiniLMLoader {
         for (outputs, inputs) in [(3 * width, width), (width, width), (inner, width), (width, inner)] {
             perLayer += [Self.packedCount(outputs, inputs, isRounded: integers != nil), outputs]
         }
-        let once = [2 * MiniLMModel.positionCount * width, width, width]
+        let once = [2 * Encoder.positionCount * width, width, width]
         arena = FloatArena(counts: once + repeatElement(perLayer, count: layerCount).joined())
     }
 
-    func layer(_ index: Int) throws(EmbeddingError) -> MiniLMModel.Layer {
+    func layer(_ index: Int) throws(EmbeddingError) -> Encoder.Layer {
         let name = "encoder.layer.\(index)"
         let joined = ["query", "key", "value"].map { "\(name).attention.self.\($0)" }
-        return MiniLMModel.Layer(
+        return Encoder.Layer(
             joined: try linear(joined, outputs: width, inputs: width),
             attentionOutput: try linear(["\(name).attention.output.dense"], outputs: width, inputs: width),
             attentionNorm: try norm("\(name).attention.output.LayerNorm"),
@@ -138,8 +142,8 @@ private struct MiniLMLoader {
             outputNorm: try norm("\(name).output.LayerNorm"))
     }
 
-    func norm(_ name: String) throws(EmbeddingError) -> MiniLMModel.Norm {
-        MiniLMModel.Norm(
+    func norm(_ name: String) throws(EmbeddingError) -> Encoder.Norm {
+        Encoder.Norm(
             gain: arena.take(copying: try tensor("\(name).weight", [width])),
             shift: arena.take(copying: try tensor("\(name).bias", [width])))
     }
@@ -148,7 +152,7 @@ private struct MiniLMLoader {
         let positions = try tensor("embeddings.position_embeddings.weight", [family.firstPosition + 512, width])
         let segments = try tensor("embeddings.token_type_embeddings.weight", [family.segmentCount, width])
         let (first, lastSegment) = (family.firstPosition * width, (family.segmentCount - 1) * width)
-        let count = MiniLMModel.positionCount * width
+        let count = Encoder.positionCount * width
         let sums = arena.take(2 * count)
         for index in 0..<count {
             sums[index] = positions[first + index] + segments[index % width]
@@ -158,7 +162,7 @@ private struct MiniLMLoader {
     }
 
     /// Matrices of the file under each other, each with `outputs` rows.
-    private func linear(_ names: [String], outputs: Int, inputs: Int) throws(EmbeddingError) -> MiniLMModel.Linear {
+    private func linear(_ names: [String], outputs: Int, inputs: Int) throws(EmbeddingError) -> Encoder.Linear {
         var (weights, bias) = ([Float](), [Float]())
         for name in names {
             weights += try tensor("\(name).weight", [outputs, inputs])
@@ -170,7 +174,7 @@ private struct MiniLMLoader {
         } else {
             mneme_pack_weights(weights, bias.count, inputs, packed)
         }
-        return MiniLMModel.Linear(weights: packed, bias: arena.take(copying: bias))
+        return Encoder.Linear(weights: packed, bias: arena.take(copying: bias))
     }
 
     private func tensor(_ name: String, _ shape: [Int]) throws(EmbeddingError) -> [Float] {

@@ -5,7 +5,7 @@
 import CTensorKernels
 
 /// What one pass writes on the way, for up to `tokensMax` tokens. Belongs to one thread at a time.
-final class MiniLMScratch: @unchecked Sendable {
+final class EncoderScratch: @unchecked Sendable {
     // Sendable: handed from thread to thread by `ScratchPool` only, which lends it to one caller at a time.
 
     /// A pass holds as many tokens as the longest text. More would overflow the L2 cache, and measured no faster.
@@ -22,12 +22,12 @@ final class MiniLMScratch: @unchecked Sendable {
     let levels: UnsafeMutablePointer<Float>
     private let arena: FloatArena
 
-    init() {
+    init(for family: Encoder.Family) {
         let counts = [
-            MiniLMScratch.tokensMax * MiniLMModel.width, MiniLMScratch.tokensMax * MiniLMModel.width,
-            MiniLMScratch.tokensMax * max(MiniLMModel.innerWidth, 3 * MiniLMModel.width),
-            mneme_attention_scratch_count(MiniLMScratch.tokensMax),
-            mneme_levels_byte_count(MiniLMScratch.tokensMax, MiniLMModel.innerWidth) / MemoryLayout<Float>.stride,
+            EncoderScratch.tokensMax * family.width, EncoderScratch.tokensMax * family.width,
+            EncoderScratch.tokensMax * family.innerWidth,
+            mneme_attention_scratch_count(EncoderScratch.tokensMax),
+            mneme_levels_byte_count(EncoderScratch.tokensMax, family.innerWidth) / MemoryLayout<Float>.stride,
         ]
         arena = FloatArena(counts: counts)
         state = arena.take(counts[0])
@@ -38,12 +38,12 @@ final class MiniLMScratch: @unchecked Sendable {
     }
 }
 
-extension MiniLMModel {
+extension Encoder {
     /// Embeds several texts in one pass.
     /// - Parameters:
-    ///   - texts: token ids, each below `vocabularyCount`; all together at most `MiniLMScratch.tokensMax`.
+    ///   - texts: token ids, each below `vocabularyCount`; all together at most `EncoderScratch.tokensMax`.
     ///   - output: called once per text, in order, with a vector of `width` floats that is overwritten afterwards.
-    func embed(_ texts: ArraySlice<[Int32]>, scratch: MiniLMScratch, output: (UnsafePointer<Float>) -> Void) {
+    func embed(_ texts: ArraySlice<[Int32]>, scratch: EncoderScratch, output: (UnsafePointer<Float>) -> Void) {
         let count = lookUp(texts, secondSegmentStart: .max, scratch: scratch)
         for layer in layers {
             attend(texts, count, in: layer, scratch: scratch)
@@ -63,7 +63,7 @@ extension MiniLMModel {
     ///   - secondSegmentStart: the position from which the tokens of every text belong to its second segment.
     /// - Returns: `width` floats for each text, one after the other, in `scratch`.
     func firstStates(
-        _ texts: ArraySlice<[Int32]>, secondSegmentStart: Int, scratch: MiniLMScratch
+        _ texts: ArraySlice<[Int32]>, secondSegmentStart: Int, scratch: EncoderScratch
     ) -> UnsafePointer<Float> {
         let count = lookUp(texts, secondSegmentStart: secondSegmentStart, scratch: scratch)
         for (index, layer) in layers.enumerated() {
@@ -76,13 +76,13 @@ extension MiniLMModel {
         return UnsafePointer(scratch.state)
     }
 
-    private var width: Int { MiniLMModel.width }
-    private var innerWidth: Int { MiniLMModel.innerWidth }
+    var width: Int { family.width }
+    private var innerWidth: Int { family.innerWidth }
 
     /// - Returns: the number of tokens.
-    private func lookUp(_ texts: ArraySlice<[Int32]>, secondSegmentStart: Int, scratch: MiniLMScratch) -> Int {
+    private func lookUp(_ texts: ArraySlice<[Int32]>, secondSegmentStart: Int, scratch: EncoderScratch) -> Int {
         let count = texts.reduce(0) { $0 + $1.count }
-        precondition(count <= MiniLMScratch.tokensMax, "more tokens in one pass than the scratch was made for")
+        precondition(count <= EncoderScratch.tokensMax, "more tokens in one pass than the scratch was made for")
         let rowBytes = width * MemoryLayout<Float>.stride
         var row = scratch.state
         for text in texts {
@@ -90,7 +90,7 @@ extension MiniLMModel {
                 precondition((0..<vocabularyCount).contains(Int(token)), "a token the model does not know")
                 let word = UnsafeRawBufferPointer(rebasing: words[(Int(token) * rowBytes)...].prefix(rowBytes))
                 UnsafeMutableRawBufferPointer(start: row, count: rowBytes).copyMemory(from: word)
-                let place = position < secondSegmentStart ? position : MiniLMModel.positionCount + position
+                let place = position < secondSegmentStart ? position : Encoder.positionCount + position
                 normalize(row, plus: positions + place * width, 1, by: inputNorm)
                 row += width
             }
@@ -101,20 +101,20 @@ extension MiniLMModel {
     /// Leaves the attention's output in `change`.
     private func attend(
         _ texts: ArraySlice<[Int32]>, _ count: Int, in layer: Layer, firstTokensOnly: Bool = false,
-        scratch: MiniLMScratch
+        scratch: EncoderScratch
     ) {
         apply(layer.joined, to: scratch.state, count, width, 3 * width, into: scratch.wide, scratch)
         var offset = 0
         for text in texts {
             kernels.attention(
-                scratch.wide + offset * 3 * width, text.count, firstTokensOnly ? 1 : text.count, MiniLMModel.headCount,
-                scratch.attention, scratch.change + offset * width)
+                scratch.wide + offset * 3 * width, text.count, firstTokensOnly ? 1 : text.count, Encoder.headCount,
+                width / Encoder.headCount, scratch.attention, scratch.change + offset * width)
             offset += text.count
         }
     }
 
     /// The rest of a layer, in which every row is on its own.
-    private func finish(_ layer: Layer, rows: Int, scratch: MiniLMScratch) {
+    private func finish(_ layer: Layer, rows: Int, scratch: EncoderScratch) {
         // The projection of the attention's output goes where queries, keys and values were.
         apply(layer.attentionOutput, to: scratch.change, rows, width, width, into: scratch.wide, scratch)
         normalize(scratch.state, plus: scratch.wide, rows, by: layer.attentionNorm)
@@ -123,7 +123,7 @@ extension MiniLMModel {
         normalize(scratch.state, plus: scratch.change, rows, by: layer.outputNorm)
     }
 
-    private func keepFirstRows(of texts: ArraySlice<[Int32]>, scratch: MiniLMScratch) {
+    private func keepFirstRows(of texts: ArraySlice<[Int32]>, scratch: EncoderScratch) {
         var offset = 0
         for (row, text) in texts.enumerated() {
             (scratch.state + row * width).update(from: scratch.state + offset * width, count: width)
@@ -135,7 +135,7 @@ extension MiniLMModel {
     private func apply(
         _ step: Linear, to input: UnsafePointer<Float>, _ rows: Int, _ inputs: Int, _ outputs: Int,
         _ activation: mneme_activation = MNEME_ACTIVATION_NONE, into output: UnsafeMutablePointer<Float>,
-        _ scratch: MiniLMScratch
+        _ scratch: EncoderScratch
     ) {
         if let integers {
             integers.linear(input, rows, inputs, step.weights, step.bias, outputs, activation, scratch.levels, output)
@@ -147,6 +147,6 @@ extension MiniLMModel {
     private func normalize(
         _ state: UnsafeMutablePointer<Float>, plus change: UnsafePointer<Float>, _ rows: Int, by norm: Norm
     ) {
-        kernels.add_normalize(state, change, rows, width, norm.gain, norm.shift, epsilon, state)
+        kernels.add_normalize(state, change, rows, width, norm.gain, norm.shift, family.epsilon, state)
     }
 }
