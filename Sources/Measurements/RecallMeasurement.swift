@@ -33,6 +33,9 @@ public struct RecallMeasurement: Sendable {
         public var fileBytes: Int
     }
 
+    /// `compat` passes every row with any word of the question, which takes long in a large store.
+    private static let compatQuestionsMax = 50
+
     private let directory: String
     private let memories: SyntheticMemories
     private var options: StoreOptions
@@ -95,7 +98,10 @@ public struct RecallMeasurement: Sendable {
     /// One question after another, each kind on the same ones.
     public func questions(_ store: MemoryStore, count: Int) throws -> [Row] {
         let questions = (0..<count).map { memories.question($0) }
-        func measure(_ name: String, _ set: (inout RecallQuery, SyntheticMemories.Question) -> Void) throws -> Row {
+        func measure(
+            _ name: String, countMax: Int = .max, _ set: (inout RecallQuery, SyntheticMemories.Question) -> Void
+        ) throws -> Row {
+            let questions = questions.prefix(countMax)
             var times: [Double] = []
             var found = 0
             for question in questions {
@@ -107,7 +113,7 @@ public struct RecallMeasurement: Sendable {
             times.sort()
             func at(_ share: Double) -> Double { times[min(times.count - 1, Int(Double(times.count) * share))] }
             return Row(
-                name: name, p50: at(0.5), p95: at(0.95), p99: at(0.99), foundShare: Double(found) / Double(count))
+                name: name, p50: at(0.5), p95: at(0.95), p99: at(0.99), foundShare: Double(found) / Double(times.count))
         }
         return [
             try measure("default (words and meaning)") { _, _ in },
@@ -116,7 +122,7 @@ public struct RecallMeasurement: Sendable {
             },
             try measure("vector") { query, _ in query.ranking = .vector },
             try measure("keyword") { query, _ in query.ranking = .keyword },
-            try measure("compat") { query, _ in query.ranking = .compat },
+            try measure("compat", countMax: Self.compatQuestionsMax) { query, _ in query.ranking = .compat },
         ]
     }
 

@@ -19,6 +19,15 @@ import Testing
         #expect(try Self.ids(test, RecallQuery(context: "common word", limit: 3)).count == 3)
     }
 
+    @Test func `an old row is found by its words together, where each alone stands in many newer ones`() throws {
+        let test = try DefaultRecallTests.store()
+        try test.apply(.store(StateMachineTests.storing("old", content: "harbour winter")))
+        let contents = (0..<8_000).map { $0 < 300 ? "harbour town" : $0 < 3_500 ? "winter town" : "other town" }
+        try test.apply(
+            contents.indices.map { envelope(.store(StateMachineTests.storing("m\($0)", content: contents[$0]))) })
+        #expect(try Self.ids(test, RecallQuery(context: "harbour winter", limit: 3)).first == "old")
+    }
+
     @Test
     func `a rare number finds its row, however long that is, before a rare form of a common word`()
         throws

@@ -57,7 +57,7 @@ struct ApplyStatements {
             "INSERT INTO memories_fts (memories_fts, rowid, title, content, tags) VALUES ('delete', ?1, ?2, ?3, ?4)")
         touchedByID = try prepare(
             """
-            SELECT row, tier, priority, access_count, version, updated_at, expires_at FROM memories
+            SELECT row, tier, priority, access_count, version, updated_at, expires_at, confidence FROM memories
             WHERE \(ApplyStatements.exactID)
             """)
         updateTouched = try prepare(

@@ -51,5 +51,7 @@ extension ApplyContext {
     }
 
     /// What the batch changed in the text, for whoever looks into the index before the batch is over.
-    func writeText() throws(StoreError) { try textChanges.write(statements, next: nextTextIndex) }
+    func writeText() throws(StoreError) {
+        changes += try textChanges.write(statements, next: nextTextIndex, database.cutter)
+    }
 }

@@ -46,20 +46,31 @@ struct TextIndexChanges {
 
     /// Writes all changes; inside the transaction that changed the rows. External content: FTS5 must be given back
     /// exactly the text that it indexed.
-    /// - Parameter next: the index that takes the place of this one.
-    mutating func write(_ statements: ApplyStatements, next: NextTextIndex?) throws(StoreError) {
-        guard !changes.isEmpty else { return }
+    /// - Parameters:
+    ///   - next: the index that takes the place of this one.
+    ///   - cutter: of the connection.
+    /// - Returns: the lengths of the new texts.
+    mutating func write(
+        _ statements: ApplyStatements, next: NextTextIndex?, _ cutter: WordCutter
+    ) throws(StoreError) -> [RowChange] {
+        guard !changes.isEmpty else { return [] }
+        var lengths: [RowChange] = []
         for row in changes.keys.sorted() {
             guard let change = changes[row] else { continue }
             if let old = change.indexed, let new = change.wanted, old.isSame(as: new) { continue }
             if let old = change.indexed { try run(statements.deleteText, row, old) }
-            if let new = change.wanted { try run(statements.insertText, row, new) }
+            if let new = change.wanted {
+                let before = cutter.placeCount
+                try run(statements.insertText, row, new)
+                lengths.append(.measured(row: row, words: cutter.placeCount &- before))
+            }
             guard let next, row <= next.through else { continue }
             if let old = change.indexed { try run(next.deleteText, row, old) }
             if let new = change.wanted { try run(next.insertText, row, new) }
         }
         changes.removeAll(keepingCapacity: true)
         gatheredBytes = 0
+        return lengths
     }
 
     var isLarge: Bool { gatheredBytes >= Self.gatheredBytesMax }

@@ -9,7 +9,9 @@ enum RowChange {
     /// A new row, or one whose fields changed.
     case written(row: Int64, RowFacts)
     /// By the bookkeeping of recall.
-    case touched(row: Int64, tier: Tier, expiresAt: String?, version: UInt64)
+    case touched(row: Int64, tier: Tier, expiresAt: String?, version: UInt64, RowStanding)
+    /// The text index has taken a text of so many words; 0 for the former index, whose words are not counted.
+    case measured(row: Int64, words: Int)
     case removed(row: Int64)
     /// What it has of one model from now on.
     case vectors(row: Int64, StoredVectors)
@@ -25,6 +27,7 @@ struct RowFacts: Hashable {
     var expiresAt: String?
     var tags: [String]
     var version: UInt64
+    var standing = RowStanding()
 }
 
 struct StoredVectors: Hashable {
@@ -152,5 +155,8 @@ extension RowFacts {
         expiresAt = memory.expiresAt
         tags = memory.tags
         version = memory.version
+        standing = RowStanding(
+            priority: Int64(memory.priority), accessCount: Int64(memory.accessCount), confidence: memory.confidence,
+            updatedAt: memory.updatedAt)
     }
 }

@@ -27,6 +27,18 @@ struct QueryParts {
 
     var whereClause: String { conditions.isEmpty ? "" : "WHERE " + conditions.joined(separator: " AND ") }
 
+    /// Equal for the same conditions with the same arguments.
+    var bytes: [[UInt8]] {
+        let values = arguments.map { argument in
+            switch argument {
+            case .text(let value): value
+            case .integer(let value): String(value)
+            case .double(let value): String(value)
+            }
+        }
+        return ([whereClause] + values).map { Array($0.utf8) }
+    }
+
     mutating func requireLive(now: String) {
         require("(memories.expires_at IS NULL OR memories.expires_at > ?)", .text(now))
     }

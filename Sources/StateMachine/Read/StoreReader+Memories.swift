@@ -10,6 +10,10 @@ extension StoreReader {
     }
 
     func rowNumbers(_ query: ListQuery, now: String) throws(StoreError) -> [Int64] {
+        try bookmarked(query, now: now) { (query) throws(StoreError) in try walk(query, now: now) }
+    }
+
+    private func walk(_ query: ListQuery, now: String) throws(StoreError) -> [Int64] {
         var parts = conditions(of: query, now: now)
         let table = try (query.namespace == nil ? fewMemories(&parts) : nil) ?? "memories"
         let mayHaveTag = query.tag.flatMap(test(forTag:))
@@ -33,7 +37,7 @@ extension StoreReader {
         }
     }
 
-    private func conditions(of query: ListQuery, now: String) -> QueryParts {
+    func conditions(of query: ListQuery, now: String) -> QueryParts {
         var parts = QueryParts()
         parts.requireLive(now: now)
         parts.requireFields(
@@ -69,12 +73,8 @@ extension StoreReader {
 
     /// Rules rows out by what recall keeps in memory, as far as that is known to be what this reader's snapshot holds.
     private func test(forTag tag: String) -> ((Int64) -> Bool)? {
-        let (directory, directoryIndex) = index.state.withLock { ($0.directory, $0.appliedIndex) }
-        guard directoryIndex >= appliedIndex else { return nil }
+        guard let settled = settledRows else { return nil }
         let bits = RowDirectory.tagBits(tag)
-        return { [appliedIndex] row in
-            guard let packed = directory.packed(row), packed.version <= appliedIndex else { return true }
-            return packed.tagBits & bits == bits
-        }
+        return { row in settled[row].map { $0.tagBits & bits == bits } ?? true }
     }
 }

@@ -151,12 +151,16 @@ public struct StoreReader {
     }
 
     func memory(row: Int64) throws(StoreError) -> Memory {
+        guard let memory = try memoryIfPresent(row: row) else {
+            throw StoreError(doing: "read row \(row)", message: "an index names it, but it is missing")
+        }
+        return memory
+    }
+
+    func memoryIfPresent(row: Int64) throws(StoreError) -> Memory? {
         let statement = try database.statement("SELECT \(MemoryRow.columns) FROM memories WHERE row = ?1")
         defer { statement.reset() }
         try statement.bind(1, row)
-        guard try statement.step() else {
-            throw StoreError(doing: "read row \(row)", message: "an index names it, but it is missing")
-        }
-        return MemoryRow(statement).memory
+        return try statement.step() ? MemoryRow(statement).memory : nil
     }
 }

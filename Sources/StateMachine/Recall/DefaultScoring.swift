@@ -1,6 +1,6 @@
 /// From candidates of the default ranking to their order.
 ///
-/// The blend and the neighbours' share are computed without the database. They ignore what changes with use (access
+/// The blend and the neighbours' share are computed from what is in memory. They ignore what changes with use (access
 /// counts, expiry, tier), so that being recalled does not raise a memory's rank.
 struct DefaultScoring {
     /// The text rank that counts in full; 0 without words.
@@ -14,16 +14,28 @@ struct DefaultScoring {
     /// nil: cosines count as they are.
     var shared: SharedMeaning?
 
-    func ranked(_ pool: [Int64: RecallCandidate]) -> [RecallCandidate] {
+    /// - Parameter isReply: whether a row answers a question that a row shortly before it ends with.
+    func ranked(
+        _ pool: [Int64: RecallCandidate], isReply: (Int64, _ to: Int64) throws(StoreError) -> Bool
+    ) throws(StoreError) -> [RecallCandidate] {
         var pool = pool.mapValues { based($0) }
         guard query.ranking == .default else { return pool.values.sorted(by: Self.isBefore) }
         let leading = pool.values.map { ($0.score, $0.row) }.sorted(by: >).prefix(StoreReader.Bounds.neighboured)
         var given: [Int64: Double] = [:]
         for (score, row) in leading { share(row, score, &given) }
+        // A reply such as *Portugal, and nowhere else* means nothing without its question.
+        var replies: Set<Int64> = []
+        for (_, turn) in leading.prefix(query.vector == nil ? 0 : StoreReader.Bounds.replied) {
+            for row in beside(turn, isForward: true) where pool[row] == nil {
+                if try isReply(row, turn) { replies.insert(row) }
+            }
+        }
         for (row, share) in given {
             var candidate = pool[row] ?? based(RecallCandidate(row: row, score: 0))
-            // A neighbour that has nothing to do with the question is no answer to it.
-            guard pool[row] != nil || candidate.parts.cosine ?? 0 > StoreReader.Weights.cosineMin else { continue }
+            // Any other neighbour that has nothing to do with the question is no answer to it.
+            guard
+                pool[row] != nil || replies.contains(row) || candidate.parts.cosine ?? 0 > StoreReader.Weights.cosineMin
+            else { continue }
             // What has the words itself needs none from beside it: near duplicates often stand side by side.
             candidate.parts.neighbours = max(0, share - candidate.parts.words)
             candidate.score += candidate.parts.neighbours
@@ -63,16 +75,19 @@ struct DefaultScoring {
 
     /// To those who stand beside it, in both directions.
     private func share(_ row: Int64, _ score: Double, _ given: inout [Int64: Double]) {
-        guard let start = view.directory.packed(row) else { return }
         for isForward in [true, false] {
-            var row = isForward ? start.next : start.previous
             var share = score * (isForward ? StoreReader.Weights.following : StoreReader.Weights.preceding)
-            for _ in 0..<StoreReader.Bounds.neighbourDistance {
-                guard row != 0, let packed = view.directory.packed(row) else { break }
-                if filter.passes(packed) { given[row] = max(given[row] ?? 0, share) }
-                row = isForward ? packed.next : packed.previous
+            for row in beside(row, isForward: isForward) {
+                if view.directory.packed(row).map(filter.passes) == true { given[row] = max(given[row] ?? 0, share) }
                 share *= StoreReader.Weights.distant
             }
         }
+    }
+
+    /// The neighbours on one side, the nearest first.
+    private func beside(_ row: Int64, isForward: Bool) -> some Sequence<Int64> {
+        let directory = view.directory
+        let rows = sequence(first: row) { row in directory.packed(row).map { isForward ? $0.next : $0.previous } }
+        return rows.dropFirst().prefix(StoreReader.Bounds.neighbourDistance).lazy.filter { $0 != 0 }
     }
 }

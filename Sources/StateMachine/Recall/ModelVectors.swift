@@ -39,7 +39,7 @@ struct ModelVectors {
     mutating func apply(_ change: RowChange, _ directory: RowDirectory) {
         switch change {
         case .written(let row, _): if !vectors.has(row) { lacksVector(row, directory) }
-        case .touched: break
+        case .touched, .measured: break
         case .removed(let row):
             remove(row)
             lacksNothing(row)

@@ -29,6 +29,7 @@ struct RecallContents {
     init(_ database: Database, _ sources: [Source], appliedIndex: UInt64) throws(StoreError) {
         state.appliedIndex = appliedIndex
         try readRows(database)
+        try readLengths(database)
         for source in sources {
             var kept = source.kept
             if source.hasFile, let path = source.path { kept = open(path, source.model, appliedIndex: appliedIndex) }
@@ -48,15 +49,33 @@ struct RecallContents {
 
     private mutating func readRows(_ database: Database) throws(StoreError) {
         let statement = try database.statement(
-            "SELECT row, namespace, tier, scope, created_at, expires_at, tags, version FROM memories ORDER BY row")
+            """
+            SELECT row, namespace, tier, scope, created_at, expires_at, tags, version, priority, access_count, confidence,
+                updated_at
+            FROM memories ORDER BY row
+            """)
         defer { statement.reset() }
         while try statement.step() {
+            let standing = RowStanding(
+                priority: statement.int64(8), accessCount: statement.int64(9), confidence: statement.double(10),
+                updatedAt: statement.text(11))
             let facts = RowFacts(
                 namespace: statement.text(1),
                 tier: Tier(rawValue: UInt8(truncatingIfNeeded: statement.int64(2))) ?? .mid, scope: statement.text(3),
                 createdAt: statement.text(4), expiresAt: statement.optionalText(5),
-                tags: TagsText.decode(statement.text(6)), version: UInt64(bitPattern: statement.int64(7)))
+                tags: TagsText.decode(statement.text(6)), version: UInt64(bitPattern: statement.int64(7)),
+                standing: standing)
             state.directory.write(statement.int64(0), facts)
+        }
+    }
+
+    /// Those of the former index are left out, because they would be wrong once it is replaced.
+    private mutating func readLengths(_ database: Database) throws(StoreError) {
+        guard try Meta.read(database).hasWords else { return }
+        let statement = try database.statement("SELECT id, sz FROM memories_fts_docsize")
+        defer { statement.reset() }
+        while try statement.step() {
+            state.directory.measure(statement.int64(0), words: statement.withBytes(1, MatchedRow.length(ofSizes:)))
         }
     }
 

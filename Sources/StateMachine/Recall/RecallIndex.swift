@@ -25,6 +25,7 @@ final class RecallIndex: Sendable {
     }
     let state: Mutex<State>
     let wordCounts = WordCounts()
+    let listBookmarks = ListBookmarks()
     /// Told when there is something to link.
     let wake: @Sendable () -> Void
 
@@ -54,8 +55,9 @@ final class RecallIndex: Sendable {
     private func apply(_ change: RowChange, _ state: inout State) {
         switch change {
         case .written(let row, let facts): state.directory.write(row, facts)
-        case .touched(let row, let tier, let expiresAt, let version):
-            state.directory.touch(row, tier: tier, expiresAt: expiresAt, version: version)
+        case .touched(let row, let tier, let expiresAt, let version, let standing):
+            state.directory.touch(row, tier: tier, expiresAt: expiresAt, version: version, standing: standing)
+        case .measured(let row, let words): state.directory.measure(row, words: words)
         case .removed(let row): state.directory.remove(row)
         case .vectors, .vectorsRemoved: break
         }

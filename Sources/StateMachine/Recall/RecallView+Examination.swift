@@ -14,6 +14,10 @@ extension RecallView {
             if described(row) != other.described(row) {
                 found.append("recall has row \(row) as \(described(row)), it is \(other.described(row))")
             }
+            // A length need not be known.
+            if let length = directory.packed(row)?.length, length != other.directory.packed(row)?.length {
+                found.append("recall counts \(length) words in row \(row), the text index does not")
+            }
         }
         return found
     }
@@ -23,6 +27,6 @@ extension RecallView {
         let namespace = directory.namespaces[Int(packed.namespace) - 1].name
         let vector = vectors?.passages(row) ?? []
         return "\(namespace) \(packed.tier) \(packed.scope) \(packed.created) \(packed.expires) \(packed.tagBits) "
-            + "\(packed.version) \(packed.previous) \(packed.next) vector \(vector)"
+            + "\(packed.version) \(packed.previous) \(packed.next) \(packed.standing) vector \(vector)"
     }
 }

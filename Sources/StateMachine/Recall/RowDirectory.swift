@@ -13,6 +13,9 @@ struct RowDirectory {
         var namespace: UInt32 = 0
         var tier: UInt8 = 0
         var scope: UInt8 = 0
+        /// Words in the text index; 0: not known, or too many for this field.
+        fileprivate var words: UInt16 = 0
+        var standing = RowStanding()
         /// `SortableTime`; `unknown` for texts without one, and for rows that never expire.
         var created: UInt64 = RowDirectory.unknown
         var expires: UInt64 = RowDirectory.unknown
@@ -22,6 +25,9 @@ struct RowDirectory {
         /// Neighbours in the namespace in the order of rows; 0: none.
         var previous: Int64 = 0
         var next: Int64 = 0
+
+        /// In words, as the text index counts them; nil: it has to be asked.
+        var length: Int? { words == 0 ? nil : Int(words) }
     }
     static let unknown = UInt64.max
     private var rows = RowChunks<Packed>()
@@ -83,6 +89,9 @@ struct RowDirectory {
         packed.expires = facts.expiresAt.flatMap(SortableTime.pack) ?? RowDirectory.unknown
         packed.tagBits = facts.tags.reduce(0) { $0 | RowDirectory.tagBits($1) }
         packed.version = facts.version
+        packed.standing = facts.standing
+        // A change of the text is measured by itself.
+        packed.words = old?.words ?? 0
         if let old, old.namespace == packed.namespace {
             packed.previous = old.previous
             packed.next = old.next
@@ -94,13 +103,17 @@ struct RowDirectory {
         link(row)
     }
 
-    mutating func touch(_ row: Int64, tier: Tier, expiresAt: String?, version: UInt64) {
+    mutating func touch(_ row: Int64, tier: Tier, expiresAt: String?, version: UInt64, standing: RowStanding) {
         guard var packed = packed(row) else { return }
+        packed.standing = standing
         packed.tier = tier.rawValue
         packed.expires = expiresAt.flatMap(SortableTime.pack) ?? RowDirectory.unknown
         packed.version = version
         set(row, packed)
     }
+
+    /// - Parameter words: 0 if their number is not known.
+    mutating func measure(_ row: Int64, words: Int) { change(row) { $0.words = UInt16(exactly: words) ?? 0 } }
 
     /// No filter passes the row any more. This is for the copy that one question holds.
     mutating func hide(_ row: Int64) { change(row) { $0.expires = 0 } }

@@ -40,13 +40,16 @@ struct RowVectors {
         return prepared
     }
 
-    /// Four sums, because a recall asks for each candidate and one sum would wait for every addition.
+    /// Sixteen sums, because a recall asks for each candidate and one sum would wait for every addition.
     private static func length(of vector: [Float]) -> Float {
-        var sums = SIMD4<Float>.zero
-        let whole = vector.count - vector.count % 4
-        for start in stride(from: 0, to: whole, by: 4) {
-            let part = SIMD4(vector[start], vector[start + 1], vector[start + 2], vector[start + 3])
-            sums += part * part
+        var sums = SIMD16<Float>.zero
+        let whole = vector.count - vector.count % sums.scalarCount
+        vector.withUnsafeBytes { bytes in
+            for start in stride(from: 0, to: whole, by: sums.scalarCount) {
+                let part = bytes.loadUnaligned(
+                    fromByteOffset: start * MemoryLayout<Float>.stride, as: SIMD16<Float>.self)
+                sums += part * part
+            }
         }
         return vector[whole...].reduce(sums.sum()) { $0 + $1 * $1 }.squareRoot()
     }

@@ -82,30 +82,17 @@ extension StoreReader {
     private func compatKeyword(
         _ query: RecallQuery, limit: Int, now: String
     ) throws(StoreError) -> [RecallCandidate] {
-        var parts = QueryParts()
-        parts.require("memories_fts MATCH ?", .text(fullTextQuery(query.context, join: .any, isLoose: true)))
-        parts.append(conditions(of: query, now: now))
-        // v0.6.3 fails the whole query on a null score; here such a row only loses its recency.
-        let statement = try database.statement(
-            """
-            SELECT memories.row, \(textRank) AS text_rank, \(textRank)
-                + \(StoreReader.weights) + \(StoreReader.tierBonus) + coalesce(\(StoreReader.recency), 0.0) AS score
-            FROM memories_fts CROSS JOIN memories ON memories.row = memories_fts.rowid \(parts.whereClause)
-            ORDER BY score DESC, memories.id LIMIT ?
-            """)
-        defer { statement.reset() }
-        try statement.bind([.double(try julianDay(now))] + parts.arguments + [.integer(StoreReader.limit(limit))])
-        database.ownRank.weigh(among: try ownRows())
-        defer { database.ownRank.weigh(among: nil) }
-        var ranked: [RecallCandidate] = []
-        while try statement.step() {
-            var candidate = RecallCandidate(row: statement.int64(0), score: statement.double(2))
-            candidate.parts.textRank = statement.double(1)
-            candidate.parts.words = statement.double(1)
-            candidate.parts.standing = candidate.score - statement.double(1)
-            ranked.append(candidate)
+        var wanted = query
+        wanted.limit = limit
+        let match = fullTextQuery(query.context, join: .any, isLoose: true)
+        return try bestMatches(match, conditions(of: query, now: now), wanted: wanted, by: .recall, now: now).map {
+            match in
+            var candidate = RecallCandidate(row: match.row, score: match.score)
+            candidate.parts.textRank = match.textRank
+            candidate.parts.words = match.textRank
+            candidate.parts.standing = match.score - match.textRank
+            return candidate
         }
-        return ranked
     }
 
     /// - Returns: nil when the row is not there.

@@ -42,6 +42,8 @@ extension StoreReader {
         /// The best, whose neighbours are looked at.
         static let neighboured = 40
         static let neighbourDistance = 2
+        /// The best, whose replies come in whatever they say. Each costs a look at its row.
+        static let replied = 5
         /// Rows whose text rank is computed, unless more candidates are wanted.
         static let scored = 4_000
         /// What is read of their texts to rank candidates by words that they were not found by: it is far more than that of
@@ -114,9 +116,16 @@ extension StoreReader {
             view: view, filter: filter, query: query,
             meaningShare: foreign == nil ? Weights.meaning : Weights.meaningOfOtherLanguages,
             shared: SharedMeaning(of: background, view, isMultilingual: query.isMultilingual))
-        let ranked = scoring.ranked(pool)
+        let ranked = try scoring.ranked(pool, isReply: isReply(_:to:))
         guard let asked else { return ranked }
         return try weighed(ranked, by: asked, in: query.context, view, filter)
+    }
+
+    /// A row that the snapshot does not hold is none.
+    private func isReply(_ reply: Int64, to turn: Int64) throws(StoreError) -> Bool {
+        guard let turn = try memoryIfPresent(row: turn), Turns.asks(turn), let reply = try memoryIfPresent(row: reply)
+        else { return false }
+        return Turns.isReply(reply, to: turn)
     }
 
     /// Text rank of the best rows with any of the question's words, and of those near in meaning.
@@ -137,8 +146,11 @@ extension StoreReader {
         let rare = rareOnes(phrases, rowsMax: rowsMax)
         var found = try ranks(rare, view, filter, wanted: wanted)
         var byAll = rare.count == phrases.count ? found : nil
-        // Without meaning, nothing else finds an old row whose words are all common.
-        if query.vector == nil, let together = wordsToMeet(phrases, view, share: share) {
+        // Without meaning, nothing else tells an old row from the many others that have its rarest words.
+        let isCrowded =
+            Double(phrases[0].rows) * share > Double(Bounds.scored) || (byAll == nil && found.count >= wanted)
+        if query.vector == nil, isCrowded, phrases.count > 1 {
+            let together = wordsToMeet(phrases, view, share: share)
             found.merge(try ranks(together, joinedBy: "AND", view, filter, wanted: wanted), uniquingKeysWith: max)
         }
         // The rare words may stand only in rows that do not pass. Beside them meaning finds what has the common ones.
@@ -160,17 +172,16 @@ extension StoreReader {
         return scores
     }
 
-    /// The rarest words, as many as few rows will have together; nil when all rows of the rarest one are scored anyway.
+    /// The rarest words, as many as few rows will have together; at least two.
     /// - Parameter words: ascending by rows.
-    private func wordsToMeet(_ words: [CountedTerm], _ view: RecallView, share: Double) -> [CountedTerm]? {
-        guard words.count > 1, Double(words[0].rows) * share > Double(Bounds.scored) else { return nil }
+    private func wordsToMeet(_ words: [CountedTerm], _ view: RecallView, share: Double) -> [CountedTerm] {
         let total = Double(view.directory.count)
         var expectedRows = total * share
         let tooCommon = words.prefix { word in
             expectedRows *= Double(word.rows) / total
             return expectedRows > Double(Bounds.pool / 2)
         }
-        return Array(words.prefix(min(tooCommon.count + 1, Bounds.wordsToMeet)))
+        return Array(words.prefix(min(max(2, tooCommon.count + 1), Bounds.wordsToMeet)))
     }
 
     /// Finds the best rows that pass and have the words, among the newest ones where there are very many.
@@ -189,6 +200,7 @@ extension StoreReader {
             () throws(StoreError) in
             try database.wordRank.with(words.map(\.ranked), cutter, averageLength: length) {
                 () throws(StoreError) in
+                if let settled = settledRows { database.wordRank.knownLength = { settled[$0]?.length } }
                 var best = BestRows(countMax: wanted)
                 var left = max(wanted, Bounds.scored)
                 while left > 0, try statement.step() {

@@ -13,6 +13,7 @@ struct RecallCandidate {
 }
 
 extension StoreReader {
+    /// `RowStanding` bounds this and `recency` from above, and has to change with them.
     static let weights = """
         memories.priority * 0.5 + min(memories.access_count, 50) * 0.1 + memories.confidence * 2.0
         """
@@ -27,25 +28,19 @@ extension StoreReader {
 
     func rowNumbers(_ query: SearchQuery, now: String) throws(StoreError) -> [Int64] {
         var parts = QueryParts()
-        parts.require("memories_fts MATCH ?", .text(fullTextQuery(query.text, join: .all)))
         parts.requireLive(now: now)
         parts.requireFields(
             namespace: query.namespace.map(spelled), tier: query.tier, minPriority: query.minPriority,
             since: query.since,
             until: query.until, tag: query.tag, agentID: query.agentID)
-        parts.requireVisible(from: Sight(position: position ?? query.asAgent.map(spelled), namespaces: namespaces))
-        let statement = try database.statement(
-            """
-            SELECT memories.row
-            FROM memories_fts CROSS JOIN memories ON memories.row = memories_fts.rowid \(parts.whereClause)
-            ORDER BY \(textRank) + \(StoreReader.weights) + \(StoreReader.recency) DESC, memories.id
-            LIMIT ?
-            """)
-        database.ownRank.weigh(among: try ownRows())
-        defer { database.ownRank.weigh(among: nil) }
-        return try rows(
-            statement,
-            parts.arguments + [.double(try julianDay(now)), .integer(StoreReader.limit(query.limit))])
+        var wanted = RecallQuery(
+            context: query.text, namespace: query.namespace.map(spelled), limit: query.limit,
+            tags: query.tag.map { [$0] } ?? [], since: query.since, until: query.until,
+            asAgent: position ?? query.asAgent.map(spelled))
+        (wanted.reach, wanted.namespaces) = (.exact, namespaces)
+        parts.requireVisible(from: Sight(position: wanted.asAgent, namespaces: namespaces))
+        return try bestMatches(fullTextQuery(query.text, join: .all), parts, wanted: wanted, by: .search, now: now).map(
+            \.row)
     }
 
     /// The best live rows that pass every condition, in order, as many as the limit and the token budget allow.

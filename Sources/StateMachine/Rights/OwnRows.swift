@@ -2,9 +2,6 @@
 extension StoreReader {
     private static let measuredRowsMax = 64
 
-    /// The SQL for a row's BM25. The query has to give `ownRows` to `database.ownRank`.
-    var textRank: String { namespaces == nil ? "-(memories_fts.rank)" : "own_rank(memories_fts)" }
-
     /// - Returns: nil when all rows are within reach.
     func ownRows() throws(StoreError) -> OwnRank.Rows? {
         guard let namespaces else { return nil }
@@ -28,7 +25,6 @@ extension StoreReader {
             contains: { directory.packed($0).map(filter.passes) ?? false })
     }
 
-    /// FTS5 keeps the number of words in each column of a row as a varint, highest bits first.
     private func averageLength(of sample: [Int64]) throws(StoreError) -> Double {
         let statement = try database.statement("SELECT sz FROM memories_fts_docsize WHERE id = ?1")
         var (words, found) = (0.0, 0.0)
@@ -37,11 +33,7 @@ extension StoreReader {
             try statement.bind(1, row)
             guard try statement.step() else { continue }
             found += 1
-            var size = 0
-            for byte in statement.blob(0) {
-                size = (size << 7) | Int(byte & 0x7F)
-                if byte < 0x80 { words += Double(exchange(&size, with: 0)) }
-            }
+            words += Double(statement.withBytes(0, MatchedRow.length(ofSizes:)))
         }
         return max(1, words / max(1, found))
     }

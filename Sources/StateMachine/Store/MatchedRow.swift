@@ -8,25 +8,44 @@ struct FullTextError: Error {
 }
 
 struct MatchedRow {
-    let interface: Fts5ExtensionApi
+    let interface: UnsafePointer<Fts5ExtensionApi>
     let row: OpaquePointer
 
     /// Whether a search led here, and not the number of the row.
-    var isFound: Bool { interface.xPhraseCount(row) > 0 }
+    var isFound: Bool { phraseCount > 0 }
+    var phraseCount: Int32 { interface.pointee.xPhraseCount(row) }
+    var number: Int64 { interface.pointee.xRowid(row) }
+
+    /// Of the whole index.
+    func rowCount() throws(FullTextError) -> Int {
+        var rows: Int64 = 0
+        try check(interface.pointee.xRowCount(row, &rows))
+        return Int(rows)
+    }
 
     /// In words, of all rows; at least 1.
     func averageLength() throws(FullTextError) -> Double {
         var total: Int64 = 0
-        var rows: Int64 = 0
-        try check(interface.xColumnTotalSize(row, -1, &total))
-        try check(interface.xRowCount(row, &rows))
-        return max(1, Double(total) / Double(max(1, rows)))
+        try check(interface.pointee.xColumnTotalSize(row, -1, &total))
+        return max(1, Double(total) / Double(max(1, try rowCount())))
+    }
+
+    /// The words of a row, from its `sz` in the table `memories_fts_docsize`: a varint for each column, highest bits first.
+    static func length(ofSizes sizes: UnsafeRawBufferPointer) -> Int {
+        var (sum, size) = (0, 0)
+        for byte in sizes {
+            size = (size << 7) | Int(byte & 0x7F)
+            if byte < 0x80 { sum &+= exchange(&size, with: 0) }
+        }
+        return sum
     }
 
     /// In words.
-    func length() throws(FullTextError) -> Int {
+    /// - Parameter known: spares the lookup.
+    func length(known: Int?) throws(FullTextError) -> Int {
+        if let known { return known }
         var length: Int32 = 0
-        try check(interface.xColumnSize(row, -1, &length))
+        try check(interface.pointee.xColumnSize(row, -1, &length))
         return Int(length)
     }
 
@@ -35,10 +54,10 @@ struct MatchedRow {
         var place = Fts5PhraseIter()
         var column: Int32 = 0
         var offset: Int32 = 0
-        try check(interface.xPhraseFirst(row, phrase, &place, &column, &offset))
+        try check(interface.pointee.xPhraseFirst(row, phrase, &place, &column, &offset))
         while column >= 0 {
             occurrences += 1
-            interface.xPhraseNext(row, &place, &column, &offset)
+            interface.pointee.xPhraseNext(row, &place, &column, &offset)
         }
         return occurrences
     }
@@ -46,12 +65,12 @@ struct MatchedRow {
     /// - Returns: bytes of the text.
     func read(into counts: inout PhraseCounts) throws(FullTextError) -> Int {
         var bytes = 0
-        for column in 0..<interface.xColumnCount(row) {
+        for column in 0..<interface.pointee.xColumnCount(row) {
             var text: UnsafePointer<CChar>?
             var length: Int32 = 0
-            try check(interface.xColumnText(row, column, &text, &length))
+            try check(interface.pointee.xColumnText(row, column, &text, &length))
             let code = withUnsafeMutablePointer(to: &counts) { counts in
-                interface.xTokenize(row, text, length, counts) { counts, flags, token, length, _, _ in
+                interface.pointee.xTokenize(row, text, length, counts) { counts, flags, token, length, _, _ in
                     counts?.assumingMemoryBound(to: PhraseCounts.self).pointee.add(
                         MatchedRow.bytes(token, length), isBeside: flags & FTS5_TOKEN_COLOCATED != 0)
                     return SQLITE_OK
@@ -70,7 +89,7 @@ struct MatchedRow {
         let code = withUnsafeMutablePointer(to: &tokens) { tokens in
             text.withUTF8 { bytes in
                 bytes.withMemoryRebound(to: CChar.self) { bytes in
-                    interface.xTokenize(row, bytes.baseAddress, Int32(clamping: bytes.count), tokens) {
+                    interface.pointee.xTokenize(row, bytes.baseAddress, Int32(clamping: bytes.count), tokens) {
                         tokens, _, token, length, _, _ in
                         tokens?.assumingMemoryBound(to: [PhraseCounts.Token].self).pointee.append(
                             PhraseCounts.Token(MatchedRow.bytes(token, length)))

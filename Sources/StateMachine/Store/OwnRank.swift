@@ -1,4 +1,5 @@
-/// FTS5's BM25 as if the store held only some of its rows: `own_rank(memories_fts)`. Higher is better.
+/// FTS5's BM25, among all rows or as if the store held only some: `own_rank(memories_fts)`. Higher is better.
+/// `may_lead(memories_fts)` says whether a row can still reach a score, without reading the row.
 ///
 /// Like FTS5's `rank`, it walks the rows of each phrase once for a query, to learn how common the phrase is.
 import CSQLite
@@ -11,65 +12,106 @@ final class OwnRank {
         var averageLength = 1.0
         var contains: (Int64) -> Bool = { _ in false }
     }
+    /// What is known of a row without SQLite.
+    struct Facts {
+        var mayPass = true
+        /// In words.
+        var length: Int?
+        /// Its score is at most this much above its rank.
+        var standingMax = Double.infinity
+    }
     /// These are FTS5's k1, b and least weight.
     private static let saturation = 1.2
     private static let lengthShare = 0.75
     private static let weightMin = 1e-6
 
-    private var rows = Rows()
+    /// A row that stays below this score is of no interest.
+    var scoreMin = -Double.infinity
+    /// nil: all.
+    private var rows: Rows?
+    private var facts: (Int64) -> Facts = { _ in Facts() }
     /// By phrase, from the first row of a query on.
     private var weights: [Double] = []
+    private var averageLength = 1.0
     private var matches = 0
 
-    /// Makes the function known to a connection, which this object has to outlive.
+    /// Makes the functions known to a connection, which this object has to outlive.
     func register(_ handle: OpaquePointer) -> Int32 {
         guard let fullText = mneme_sqlite_fts5(handle) else { return SQLITE_ERROR }
+        let owner = Unmanaged.passUnretained(self).toOpaque()
+        let code = fullText.pointee.xCreateFunction(
+            fullText, "own_rank", owner,
+            { interface, row, context, _, _ in OwnRank.answer(interface, row, context, wantsRank: true) }, nil)
+        guard code == SQLITE_OK else { return code }
         return fullText.pointee.xCreateFunction(
-            fullText, "own_rank", Unmanaged.passUnretained(self).toOpaque(),
-            { interface, row, context, _, _ in
-                guard let interface, let row, let rank = interface.pointee.xUserData(row) else { return }
-                do throws(FullTextError) {
-                    let rank = try Unmanaged<OwnRank>.fromOpaque(rank).takeUnretainedValue()
-                        .rank(MatchedRow(interface: interface.pointee, row: row))
-                    sqlite3_result_double(context, rank)
-                } catch {
-                    sqlite3_result_error_code(context, error.code)
-                }
-            }, nil)
+            fullText, "may_lead", owner,
+            { interface, row, context, _, _ in OwnRank.answer(interface, row, context, wantsRank: false) }, nil)
     }
 
-    /// Call it before each query, and with nil after it, so that the rows are not kept.
-    func weigh(among rows: Rows?) {
-        self.rows = rows ?? Rows()
+    /// Call it before each query.
+    /// - Parameter rows: nil weighs among all.
+    func begin(among rows: Rows?, known facts: @escaping (Int64) -> Facts) {
+        self.rows = rows
+        self.facts = facts
         weights = []
+        scoreMin = -.infinity
     }
 
-    private func rank(_ row: MatchedRow) throws(FullTextError) -> Double {
-        while weights.count < Int(row.interface.xPhraseCount(row.row)) {
-            let next = try weight(ofPhrase: Int32(weights.count), row)
-            weights.append(next)
+    /// Call it after each query, so that the rows are not kept.
+    func end() { begin(among: nil) { _ in Facts() } }
+
+    private static func answer(
+        _ interface: UnsafePointer<Fts5ExtensionApi>?, _ row: OpaquePointer?, _ context: OpaquePointer?, wantsRank: Bool
+    ) {
+        guard let interface, let row, let owner = interface.pointee.xUserData(row) else { return }
+        let own = Unmanaged<OwnRank>.fromOpaque(owner).takeUnretainedValue()
+        let matched = MatchedRow(interface: interface, row: row)
+        let facts = own.facts(matched.number)
+        do throws(FullTextError) {
+            guard wantsRank || facts.mayPass else { return sqlite3_result_int(context, 0) }
+            let rank = try own.rank(matched, length: facts.length)
+            if wantsRank { return sqlite3_result_double(context, rank) }
+            sqlite3_result_int(context, rank + facts.standingMax >= own.scoreMin ? 1 : 0)
+        } catch {
+            sqlite3_result_error_code(context, error.code)
         }
-        let length = Double(try row.length()) / rows.averageLength
-        let damping: Double = Self.saturation * (1 - Self.lengthShare + Self.lengthShare * length)
+    }
+
+    private func rank(_ row: MatchedRow, length: Int?) throws(FullTextError) -> Double {
+        if weights.isEmpty { try weigh(row) }
+        let length = Double(try row.length(known: length))
+        let damping: Double = Self.saturation * (1 - Self.lengthShare + Self.lengthShare * length / averageLength)
         var sum = 0.0
         for (phrase, weight) in weights.enumerated() {
             let occurrences = Double(try row.occurrences(ofPhrase: Int32(phrase)))
-            sum += weight * occurrences * (Self.saturation + 1) / (occurrences + damping)
+            sum += weight * (occurrences * (Self.saturation + 1) / (occurrences + damping))
         }
         return sum
     }
 
-    private func weight(ofPhrase phrase: Int32, _ matched: MatchedRow) throws(FullTextError) -> Double {
+    private func weigh(_ row: MatchedRow) throws(FullTextError) {
+        let rowCount: Int
+        if let rows {
+            (rowCount, averageLength) = (rows.count, rows.averageLength)
+        } else {
+            (rowCount, averageLength) = (try row.rowCount(), try row.averageLength())
+        }
+        for phrase in 0..<row.phraseCount {
+            try countMatches(ofPhrase: phrase, row)
+            let others = Double(max(0, rowCount - matches))
+            weights.append(max(Self.weightMin, log((others + 0.5) / (Double(matches) + 0.5))))
+        }
+    }
+
+    private func countMatches(ofPhrase phrase: Int32, _ matched: MatchedRow) throws(FullTextError) {
         matches = 0
-        let code = matched.interface.xQueryPhrase(matched.row, phrase, Unmanaged.passUnretained(self).toOpaque()) {
-            interface, row, pointer in
-            guard let interface, let pointer else { return SQLITE_ERROR }
-            let own = Unmanaged<OwnRank>.fromOpaque(pointer).takeUnretainedValue()
-            if own.rows.contains(interface.pointee.xRowid(row)) { own.matches += 1 }
+        let owner = Unmanaged.passUnretained(self).toOpaque()
+        let code = matched.interface.pointee.xQueryPhrase(matched.row, phrase, owner) { interface, row, owner in
+            guard let interface, let owner else { return SQLITE_ERROR }
+            let own = Unmanaged<OwnRank>.fromOpaque(owner).takeUnretainedValue()
+            if own.rows?.contains(interface.pointee.xRowid(row)) ?? true { own.matches += 1 }
             return SQLITE_OK
         }
         guard code == SQLITE_OK else { throw FullTextError(code: code) }
-        let others = Double(max(0, rows.count - matches))
-        return max(Self.weightMin, log((others + 0.5) / (Double(matches) + 0.5)))
     }
 }

@@ -32,6 +32,8 @@ final class WordRank {
     private var bytesRead = 0
     /// A row that a query found may get any rank up to this one if its own is no higher. That spares looking up its length.
     var rankOfNoInterest = -Double.infinity
+    /// Tells the length of a row that a query found, if that is known without a lookup.
+    var knownLength: (Int64) -> Int? = { _ in nil }
     /// By word, in the row that is being ranked.
     private var occurrences: [Int] = []
     /// What reading texts has cost, in bytes: a text may begin long phrases with every word.
@@ -46,7 +48,7 @@ final class WordRank {
                 guard let interface, let row, let rank = interface.pointee.xUserData(row) else { return }
                 do throws(FullTextError) {
                     let rank = try Unmanaged<WordRank>.fromOpaque(rank).takeUnretainedValue()
-                        .rank(MatchedRow(interface: interface.pointee, row: row))
+                        .rank(MatchedRow(interface: interface, row: row))
                     sqlite3_result_double(context, rank)
                 } catch {
                     sqlite3_result_error_code(context, error.code)
@@ -68,7 +70,7 @@ final class WordRank {
         bytesRead = 0
         rankOfNoInterest = -.infinity
         occurrences = Array(repeating: 0, count: words.count)
-        defer { self.words = [] }
+        defer { (self.words, knownLength) = ([], { _ in nil }) }
         return try body()
     }
 
@@ -86,7 +88,8 @@ final class WordRank {
         }
         // The shorter a row, the higher its rank.
         let rankMax = rank(occurrences, length: 0)
-        return rankMax <= rankOfNoInterest ? rankMax : rank(occurrences, length: try row.length())
+        if rankMax <= rankOfNoInterest { return rankMax }
+        return rank(occurrences, length: try row.length(known: knownLength(row.number)))
     }
 
     /// Whether `rank(ofColumnsOf:)` can be used: `word_rank` has read a row, and so knows the words and the average length.

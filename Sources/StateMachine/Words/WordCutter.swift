@@ -22,6 +22,8 @@ final class WordCutter {
 
     private static let numberSign: UInt8 = 0x23
 
+    /// Words at places of their own that FTS5 has been given so far (`WordTokenizer`).
+    var placeCount = 0
     private var letters = LetterTable()
     /// The word, or the run of characters without blanks, that has begun.
     private var begun: [UInt8] = []

@@ -21,9 +21,12 @@ enum WordTokenizer {
                 guard let tokenizer, let receive else { return SQLITE_ERROR }
                 let cutter = Unmanaged<WordCutter>.fromOpaque(UnsafeRawPointer(tokenizer)).takeUnretainedValue()
                 let bytes = UnsafeRawBufferPointer(start: text, count: text == nil ? 0 : Int(length))
+                var placeCount = 0
+                defer { cutter.placeCount &+= placeCount }
                 return cutter.cut(bytes, for: flags & FTS5_TOKENIZE_QUERY == 0 ? .text : .question) { word, isBeside in
+                    if !isBeside { placeCount += 1 }
                     // Nobody asks for places in the text.
-                    receive(
+                    return receive(
                         context, isBeside ? FTS5_TOKEN_COLOCATED : 0,
                         word.baseAddress?.assumingMemoryBound(to: CChar.self), Int32(clamping: word.count), 0, 0)
                 }

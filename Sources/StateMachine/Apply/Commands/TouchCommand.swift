@@ -57,8 +57,12 @@ extension ApplyContext {
             if after.tier != before.columns.tier { try recordPromotion(id, &after, over: before.columns) }
             try write(after, row: before.row, whole: promotedOrRaised)
             try digest.memoryTouched(row: before.row, after)
+            let standing = RowStanding(
+                priority: after.priority, accessCount: after.accessCount, confidence: before.confidence,
+                updatedAt: after.updatedAt)
             changes.append(
-                .touched(row: before.row, tier: after.tier, expiresAt: after.expiresAt, version: after.version))
+                .touched(
+                    row: before.row, tier: after.tier, expiresAt: after.expiresAt, version: after.version, standing))
             count += 1
         }
         return .touched(count: count)
@@ -74,7 +78,8 @@ extension ApplyContext {
         try record(.stored, id: id, other: memory?.namespace, before: memory)
     }
 
-    private func touchable(id: String) throws(StoreError) -> (row: Int64, columns: TouchedColumns)? {
+    private func touchable(id: String) throws(StoreError) -> (row: Int64, columns: TouchedColumns, confidence: Double)?
+    {
         let statement = statements.touchedByID
         defer { statement.reset() }
         try statement.bind(1, id)
@@ -84,7 +89,7 @@ extension ApplyContext {
             priority: statement.int64(2), accessCount: statement.int64(3),
             version: UInt64(bitPattern: statement.int64(4)), updatedAt: statement.text(5), lastAccessedAt: "",
             expiresAt: statement.optionalText(6))
-        return (statement.int64(0), columns)
+        return (statement.int64(0), columns, statement.double(7))
     }
 
     private func write(_ columns: TouchedColumns, row: Int64, whole: Bool) throws(StoreError) {

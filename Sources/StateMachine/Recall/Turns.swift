@@ -1,8 +1,8 @@
-/// What the reranker cannot see in a turn of a conversation: who speaks, and which question it replies to.
+/// What a model cannot see in a turn of a conversation: who speaks, and which question it replies to.
 ///
-/// To the model *Ana: I moved* and *Ben: You moved, Ana?* are equally about Ana, and the second is more like the question.
+/// To the reranker *Ana: I moved* and *Ben: You moved, Ana?* are equally about Ana, and the second is more like the question.
 
-enum Turns {
+public enum Turns {
     /// A speaker is named within so many bytes of the beginning.
     private static let headingBytes = 80
     /// A turn asks something if a question ends within so many bytes of its end.
@@ -14,7 +14,7 @@ enum Turns {
     ///
     /// Speakers are looked for at the beginning of the contents, and in the titles only if none is found there: the
     /// title of a turn may name both sides of the conversation.
-    static func areByNamed(_ memories: [Memory], in question: String) -> [Bool] {
+    public static func areByNamed(_ memories: [Memory], in question: String) -> [Bool] {
         let asked = words(of: question.prefix(1_000))
         let lowered = Set(asked.map(folded))
         // Chinese and Japanese set no blank behind a name.
@@ -28,14 +28,18 @@ enum Turns {
         return memories.map { !names.isDisjoint(with: words(of: $0.title.prefix { $0 != ":" })) }
     }
 
-    /// Whether `reply`, which was stored directly after `turn`, is likely to answer it.
-    static func isReply(_ reply: Memory, to turn: Memory) -> Bool {
-        let ending = plainMarks(turn.content.utf8.suffix(endingBytes)) + [UInt8(ascii: " ")]
-        // Not the question mark of an address.
-        guard zip(ending, ending.dropFirst()).contains(where: { $0 == UInt8(ascii: "?") && $1 <= UInt8(ascii: "\"") }),
-            let asked = Timestamp.instant(turn.createdAt), let replied = Timestamp.instant(reply.createdAt)
+    /// Whether `reply`, which was stored just after `turn`, is likely to answer it.
+    public static func isReply(_ reply: Memory, to turn: Memory) -> Bool {
+        guard asks(turn), let asked = Timestamp.instant(turn.createdAt),
+            let replied = Timestamp.instant(reply.createdAt)
         else { return false }
         return abs(replied.seconds - asked.seconds) <= replySecondsMax
+    }
+
+    static func asks(_ turn: Memory) -> Bool {
+        let ending = plainMarks(turn.content.utf8.suffix(endingBytes)) + [UInt8(ascii: " ")]
+        // Not the question mark of an address.
+        return zip(ending, ending.dropFirst()).contains { $0 == UInt8(ascii: "?") && $1 <= UInt8(ascii: "\"") }
     }
 
     /// In lower case: *ana* of `Ana: …`, `[8 May] Ana Lee: …`, `Ana (10:30): …` and `8 May 2023, Ana: …`.
