@@ -95,7 +95,7 @@ eval: build model ## ask questions with known answers, for each ranking, before 
 eval-languages: build ## the same questions in eleven languages and across two, with the multilingual models (1.6 GB)
 	@$(RELEASE) model fetch $(MULTILINGUAL_MODEL) $(MULTILINGUAL_RERANKER)
 	scripts/swift build -c release --product mneme-eval
-	@MNEME_MODEL=$(MULTILINGUAL_MODEL) .build/release/mneme-eval --serve $(RELEASE) --languages \
+	@MNEME_MODEL=$(MULTILINGUAL_MODEL) .build/release/mneme-eval --serve $(RELEASE) --languages --split held-out \
 	    --modes keyword,vector,default,rerank --rounds 0 $(ARGUMENTS)
 
 harness: build ## build mneme-jepsen, which breaks real clusters, and what it needs

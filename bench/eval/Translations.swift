@@ -11,7 +11,7 @@ struct Translation {
     }
 
     /// The items that weights may be tuned on come first.
-    private static let developmentCount = 30
+    private static let developmentCount = 90
 
     private let code: String
     private var items: [Item] = []
