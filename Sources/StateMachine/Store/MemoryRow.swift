@@ -3,6 +3,14 @@
 /// The order of the columns is defined here. Conversion must never silently drop or repair a field on the way in.
 import JSON
 
+#if canImport(Glibc)
+import Glibc
+#elseif canImport(Musl)
+import Musl
+#else
+import Darwin
+#endif
+
 struct MemoryRow {
     var row: Int64
     var memory: Memory
@@ -104,7 +112,16 @@ extension MetadataFields {
 
 extension String {
     /// Equal bytes. Swift's `==` also calls canonically equivalent texts equal, which the database does not.
-    func hasSameBytes(as other: String) -> Bool { utf8.elementsEqual(other.utf8) }
+    func hasSameBytes(as other: String) -> Bool {
+        guard utf8.count == other.utf8.count else { return false }
+        var (own, other) = (self, other)
+        return own.withUTF8 { own in
+            other.withUTF8 { other in
+                guard let left = own.baseAddress, let right = other.baseAddress else { return true }
+                return memcmp(left, right, own.count) == 0
+            }
+        }
+    }
 }
 
 extension Optional<String> {
