@@ -1,8 +1,8 @@
 /// The envelope around a command: LZ4 where it pays, raw where not. Made once at proposal; log, wire and catch-up carry it
 /// unopened.
 ///
-/// This code owns the envelope's bytes: codec 1 (0 raw, 1 LZ4 block) · raw length 4 (little-endian) · data. It must
-/// never allocate by a length that a limit has not been compared with.
+/// This code owns the envelope's bytes: codec 1 · raw length 4 (little-endian) · data. It must never
+/// allocate by a length that a limit has not been compared with.
 
 import CLZ4
 
@@ -33,11 +33,18 @@ public enum EntryCompression {
     enum Codec: UInt8 {
         case raw = 0
         case lz4 = 1
+        /// An LZ4 block that begins with `EntryDictionary` behind it.
+        case dictionary = 2
     }
 
-    /// - Parameter raw: at most 2 113 929 216 bytes (LZ4's own limit); larger ones are kept raw.
-    public static func compress(_ raw: [UInt8]) -> [UInt8] {
-        if raw.count >= compressedBytesMin, let packed = packed(raw) { return packed }
+    /// - Parameters:
+    ///   - raw: at most 2 113 929 216 bytes (LZ4's own limit); larger ones are kept raw.
+    ///   - usesDictionary: whether all who will read it know `EntryDictionary`.
+    public static func compress(_ raw: [UInt8], usesDictionary: Bool = false) -> [UInt8] {
+        let isSmall = usesDictionary && raw.count <= DictionaryEncoder.inputBytesMax
+        if raw.count >= compressedBytesMin, let packed = isSmall ? packedByDictionary(raw) : packed(raw) {
+            return packed
+        }
         return [UInt8](unsafeUninitializedCapacity: headerBytes + raw.count) { buffer, count in
             let bytes = UnsafeMutableRawBufferPointer(buffer)
             storeHeader(.raw, rawBytes: raw.count, into: bytes)
@@ -68,6 +75,19 @@ public enum EntryCompression {
         return size > 0 ? bytes : nil
     }
 
+    /// nil when that does not save at least an eighth.
+    private static func packedByDictionary(_ raw: [UInt8]) -> [UInt8]? {
+        var bytes = [UInt8](repeating: 0, count: headerBytes)
+        bytes.reserveCapacity(headerBytes + raw.count)
+        bytes.withUnsafeMutableBytes { storeHeader(.dictionary, rawBytes: raw.count, into: $0) }
+        DictionaryEncoder.encode(raw, onto: &bytes)
+        guard bytes.count - headerBytes <= raw.count - raw.count / 8 else { return nil }
+        // Once committed, an entry that cannot be read would stop every node for good. This stops one, once.
+        precondition(
+            unpacked(bytes, rawBytes: raw.count, behind: EntryDictionary.bytes) == raw, "a block reads back wrong")
+        return bytes
+    }
+
     private static func storeHeader(_ codec: Codec, rawBytes: Int, into bytes: UnsafeMutableRawBufferPointer) {
         bytes[0] = codec.rawValue
         bytes.store(UInt32(rawBytes), at: 1)
@@ -84,21 +104,28 @@ public enum EntryCompression {
         case .raw:
             guard dataBytes == rawBytes else { throw .lengthMismatch(statedBytes: rawBytes) }
             return Array(stored[headerBytes...])
-        case .lz4:
+        case .lz4, .dictionary:
             guard rawBytes <= dataBytes * expansionMax else { throw .lengthMismatch(statedBytes: rawBytes) }
-            var size: Int32 = -1
-            let raw = [UInt8](unsafeUninitializedCapacity: rawBytes) { buffer, count in
-                stored.withUnsafeBytes { source in
-                    guard let from = source.baseAddress, let to = buffer.baseAddress else { return }
-                    size = LZ4_decompress_safe(
+            let raw = unpacked(stored, rawBytes: rawBytes, behind: codec == .dictionary ? EntryDictionary.bytes : [])
+            guard raw.count == rawBytes, rawBytes > 0 else { throw .lengthMismatch(statedBytes: rawBytes) }
+            return raw
+        }
+    }
+
+    /// - Returns: nothing unless the block gives exactly `rawBytes`.
+    private static func unpacked(_ stored: [UInt8], rawBytes: Int, behind dictionary: [UInt8]) -> [UInt8] {
+        [UInt8](unsafeUninitializedCapacity: rawBytes) { buffer, count in
+            stored.withUnsafeBytes { source in
+                guard let from = source.baseAddress, let to = buffer.baseAddress else { return }
+                let size = dictionary.withUnsafeBytes { dictionary in
+                    LZ4_decompress_safe_usingDict(
                         (from + headerBytes).assumingMemoryBound(to: CChar.self),
-                        UnsafeMutableRawPointer(to).assumingMemoryBound(to: CChar.self), Int32(clamping: dataBytes),
-                        Int32(clamping: rawBytes))
+                        UnsafeMutableRawPointer(to).assumingMemoryBound(to: CChar.self),
+                        Int32(clamping: source.count - headerBytes), Int32(clamping: rawBytes),
+                        dictionary.baseAddress?.assumingMemoryBound(to: CChar.self), Int32(dictionary.count))
                 }
                 count = size == Int32(clamping: rawBytes) ? rawBytes : 0
             }
-            guard raw.count == rawBytes, rawBytes > 0 else { throw .lengthMismatch(statedBytes: rawBytes) }
-            return raw
         }
     }
 

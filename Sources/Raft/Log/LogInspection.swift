@@ -27,7 +27,7 @@ public struct LogInspection: Codable, Hashable, Sendable {
         public var term: UInt64
         /// noop, command, configuration.
         public var kind: String
-        /// none (no payload), raw, lz4, or unknown.
+        /// none (no payload), raw, lz4, dictionary, or unknown.
         public var codec: String
         /// Bytes of the payload as stored.
         public var storedBytes: Int
@@ -147,7 +147,7 @@ extension LogInspection {
 
     private static func line(_ entry: EntryReport) -> String {
         var text = "\(entry.index)@\(entry.term) \(entry.kind), \(entry.codec) \(entry.storedBytes)"
-        if entry.codec == "lz4" { text += " of \(entry.rawBytes)" }
+        if entry.codec == "lz4" || entry.codec == "dictionary" { text += " of \(entry.rawBytes)" }
         text += " bytes"
         if entry.proposalOrigin != 0 || entry.proposalNonce != 0 {
             text += ", proposal n\(entry.proposalOrigin)/\(entry.proposalNonce)"

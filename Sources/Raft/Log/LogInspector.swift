@@ -144,7 +144,7 @@ public enum LogInspector {
             let envelope = Array(bytes[entry.payload].prefix(EntryCompression.headerBytes))
             do throws(EntryCompressionError) {
                 let header = try EntryCompression.header(envelope)
-                codec = header.codec == .lz4 ? "lz4" : "raw"
+                codec = "\(header.codec)"
                 rawBytes = header.rawBytes
             } catch {
                 // The log carries any bytes; that these are no envelope is what "unknown" says.

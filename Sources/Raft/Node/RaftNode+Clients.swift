@@ -5,7 +5,7 @@ extension RaftNode {
         _ command: [UInt8], timeoutNanoseconds: UInt64, _ complete: @escaping @Sendable (ProposalResult) -> Void
     ) {
         guard command.count <= options.commandBytesMax else { return complete(.refused(.tooLarge)) }
-        let payload = EntryCompression.compress(command)
+        let payload = EntryCompression.compress(command, usesDictionary: featureLevel >= EntryDictionary.featureLevel)
         let deadline = clock.monotonicNanoseconds() &+ timeoutNanoseconds
         propose(.command, payload, deadlineNanoseconds: deadline, complete)
     }
@@ -36,6 +36,9 @@ extension RaftNode {
         guard let id = waiters.addRead(deadlineNanoseconds: deadline, complete) else { return }
         gather { $0.leaseReads.append(id) }
     }
+
+    /// The highest that this node knows to be committed, so every member follows it. Any thread.
+    public var featureLevel: UInt16 { committedLevel.load(ordering: .relaxed) }
 
     /// The core's state as of its last tick or change of role. Any thread.
     public var status: CoreStatus { statusCell.withLock { $0.core } }

@@ -65,6 +65,7 @@ public final class RaftNode: @unchecked Sendable {
     let options: NodeOptions
     let waiters: Waiters
     let mailbox = Mailbox()
+    let committedLevel = Atomic<UInt16>(0)
     let statusCell: Mutex<PublishedStatus>
     public let gauges: NodeGauges
     let observers: Observers
@@ -353,6 +354,7 @@ public final class RaftNode: @unchecked Sendable {
                 "the cluster is at feature level \(configuration.featureLevel) and this build follows at most "
                     + "\(levelMax): start a newer build on this directory")
         }
+        committedLevel.max(configuration.featureLevel, ordering: .relaxed)
         observers.configurationCommitted(configuration)
     }
 

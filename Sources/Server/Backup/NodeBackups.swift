@@ -14,7 +14,6 @@ final class NodeBackups: BackupSource {
     /// One state, held twice: to be copied, and to have its tables digested where they live.
     private struct Moment: Sendable {
         var applied: AppliedState
-        var featureLevel: UInt16
         var reader: PinnedRead?
         var copy: @Sendable () -> Result<StoreSnapshot, StoreError>
     }
@@ -64,6 +63,7 @@ final class NodeBackups: BackupSource {
             var moment = try await Self.perform(on: applyLane.submit, { [self] () throws(StoreError) in try pin() })
                 .get()
         else { return nil }
+        manifest.featureLevel = Int(try Self.featureLevel(of: moment.applied))
         // Side by side, because the write-ahead file grows until both have ended.
         let copy = moment.copy
         hasFailed.store(false, ordering: .relaxed)
@@ -87,9 +87,17 @@ final class NodeBackups: BackupSource {
         (manifest.index, manifest.term) = (snapshot.index, snapshot.term)
         manifest.digest = hexadecimal(moment.applied.digest)
         manifest.version = Offer.productVersion
-        (manifest.featureLevel, manifest.schemaVersion) = (Int(moment.featureLevel), Int(snapshot.format))
+        manifest.schemaVersion = Int(snapshot.format)
         (manifest.stateBytes, manifest.stateSHA256) = (Int(snapshot.sizeBytes), hexadecimal(snapshot.sha256))
         return Copy(manifest: manifest, path: snapshot.path, owner: self)
+    }
+
+    /// That of the cluster, which a restore takes over. It may be above what the store has tables for.
+    private static func featureLevel(of applied: AppliedState) throws(StoreError) -> UInt16 {
+        guard let stored = applied.configuration else { return 0 }
+        do throws(ConfigurationDecodingError) { return try Configuration.decode(stored.bytes).featureLevel } catch {
+            throw StoreError(doing: "read the configuration of index \(stored.index)", message: "\(error)")
+        }
     }
 
     /// Apply lane only: no entry can come between these steps there.
@@ -100,7 +108,7 @@ final class NodeBackups: BackupSource {
             return nil
         }
         return Moment(
-            applied: store.applied(), featureLevel: store.featureLevel(), reader: reader,
+            applied: store.applied(), reader: reader,
             copy: try store.prepareSnapshot())
     }
 

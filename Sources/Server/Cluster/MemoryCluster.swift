@@ -342,7 +342,7 @@ final class MemoryCluster: MemoryService {
             vectors: vectorReport(of: store.modelStanding().current), nodeID: facts.nodeID)
             + ClusterMetrics.text(storage, problems: node.gauges.problems.current, nodeID: facts.nodeID)
             + NodeOutput.metricsText(nodeID: facts.nodeID) + tls
-            + HealthMetrics.text(await status(), featureLevel: featureLevel(), logSyncs: facts.logSyncs.current)
+            + HealthMetrics.text(await status(), featureLevel: node.featureLevel, logSyncs: facts.logSyncs.current)
     }
 }
 

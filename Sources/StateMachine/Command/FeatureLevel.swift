@@ -12,6 +12,6 @@ public enum FeatureLevel {
     public static let keys: UInt16 = 5
     /// This level adds the cluster's embedding model, the passages of long memories, and vectors of 16-bit floats.
     public static let models: UInt16 = 6
-    /// This build follows every level up to this one.
-    public static let max: UInt16 = 6
+    /// This build follows every level up to this one. Level 7 adds the log's dictionary, and nothing to the store.
+    public static let max: UInt16 = 7
 }

@@ -39,8 +39,8 @@ extension StoreReader {
             asAgent: position ?? query.asAgent.map(spelled))
         (wanted.reach, wanted.namespaces) = (.exact, namespaces)
         parts.requireVisible(from: Sight(position: wanted.asAgent, namespaces: namespaces))
-        return try bestMatches(fullTextQuery(query.text, join: .all), parts, wanted: wanted, by: .search, now: now).map(
-            \.row)
+        let match = fullTextQuery(query.text, join: .all)
+        return try bestMatches(match, parts, wanted: wanted, by: .search, now: now).map(\.row)
     }
 
     /// The best live rows that pass every condition, in order, as many as the limit and the token budget allow.

@@ -1,6 +1,7 @@
 /// What a model cannot see in a turn of a conversation: who speaks, and which question it replies to.
 ///
-/// To the reranker *Ana: I moved* and *Ben: You moved, Ana?* are equally about Ana, and the second is more like the question.
+/// To the reranker *Ana: I moved* and *Ben: You moved, Ana?* are equally about Ana, and the second is more like the
+/// question.
 
 public enum Turns {
     /// A speaker is named within so many bytes of the beginning.

@@ -42,7 +42,7 @@ struct EntryCompressionTests {
     func hostile() {
         #expect(failure([]) == .tooShort(bytes: 0))
         #expect(failure([1, 0, 0, 0]) == .tooShort(bytes: 4))
-        #expect(failure([2, 0, 0, 0, 0]) == .unknownCodec(2))
+        #expect(failure([3, 0, 0, 0, 0]) == .unknownCodec(3))
         #expect(
             failure([1, 255, 255, 255, 255, 0], limit: 1000) == .tooLarge(rawBytes: 4_294_967_295, rawBytesMax: 1000))
         #expect(failure([1, 0, 0, 16, 0, 31, 65]) == .lengthMismatch(statedBytes: 1_048_576))
@@ -51,10 +51,12 @@ struct EntryCompressionTests {
         #expect(failure([1, 0, 0, 0, 0]) == .lengthMismatch(statedBytes: 0))
     }
 
-    @Test("damaged and random LZ4 blocks give an error or some bytes of the stated length, never more")
-    func fuzz() {
+    @Test(
+        "damaged and random LZ4 blocks give an error or some bytes of the stated length, never more",
+        arguments: [false, true])
+    func fuzz(usesDictionary: Bool) {
         var dice = SplitMix64(seed: 5)
-        let good = EntryCompression.compress((0..<600).map { UInt8($0 % 40) })
+        let good = EntryCompression.compress((0..<600).map { UInt8($0 % 40) }, usesDictionary: usesDictionary)
         for _ in 0..<3000 {
             var stored = good
             for _ in 0..<Int.random(in: 1...4, using: &dice) {

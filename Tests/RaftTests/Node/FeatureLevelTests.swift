@@ -38,6 +38,27 @@ import Testing
         #expect(cluster.violations() == [])
     }
 
+    @Test func noEntryUsesTheDictionaryUntilEveryMemberKnowsIt() throws {
+        var options = ListCluster.Options()
+        (options.olderBuilds, options.core.featureLevelMax) = ([NodeID(3)], 7)
+        let cluster = try ListCluster(seed: 7, options: options)
+        let command = Array(String(repeating: "the same words ", count: 20).utf8)
+        func codec(after count: Int) throws -> String? {
+            cluster.run(forNanoseconds: 10_000_000_000)
+            cluster.propose(command + [UInt8(count)], on: NodeID(1))
+            #expect(cluster.run(forNanoseconds: 5_000_000_000) { cluster.acknowledged.count > count })
+            let report = LogInspector.inspect(disk: try #require(cluster.disk(NodeID(1))))
+            return report.segments.flatMap(\.records).flatMap { $0.entries ?? [] }.last?.codec
+        }
+        #expect(try codec(after: 0) == "lz4")
+        cluster.crash(NodeID(3), .kill)
+        cluster.cluster.node(NodeID(3)).isOlderBuild = false
+        try cluster.start(NodeID(3))
+        #expect(try codec(after: 1) == "dictionary")
+        #expect(try cluster.healAndConverge())
+        #expect(cluster.violations() == [])
+    }
+
     @Test func aBuildThatWasPutBackStopsWithWordsAndTheOthersGoOn() throws {
         let cluster = try Self.cluster(olderBuilds: [])
         #expect(cluster.run(forNanoseconds: 10_000_000_000) { Self.level(cluster) == 1 })

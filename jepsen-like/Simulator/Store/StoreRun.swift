@@ -104,7 +104,7 @@ public final class StoreRun: @unchecked Sendable {
             let node = dice.pick(cluster.ids)
             // As a server does: by what the asked node has applied.
             workload.includesTables =
-                (cluster.machine(node) as? LedgerMachine)?.machine.store.featureLevel() == FeatureLevel.max
+                (cluster.machine(node) as? LedgerMachine)?.machine.store.featureLevel() == FeatureLevel.models
             let command = workload.nextBytes()
             cluster.raft(node)?.propose(command, timeoutNanoseconds: 2_000_000_000) { [self] result in
                 guard case .applied(let index, let outcome) = result else { return }

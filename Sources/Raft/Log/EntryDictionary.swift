@@ -1,0 +1,20 @@
+/// What a small command is likely to repeat although it has not said it yet: common words, and what stands around them.
+///
+/// Stored entries refer to these bytes by their place, so they must never change. Another dictionary needs another codec
+/// and feature level. To the log they are bytes like any others: a command that has none of them is only larger.
+enum EntryDictionary {
+    /// Builds below this feature level cannot read an entry that refers to the dictionary.
+    static let featureLevel: UInt16 = 7
+
+    static let bytes: [UInt8] = Array(words.utf8) + framing.unicodeScalars.map { UInt8($0.value) }
+
+    /// Each scalar is one byte.
+    private static let framing = """
+        . https://github.com/ https://www. http://localhost: User: Assistant: \
+        \u{6}claude#2028-\u{4}user#2027-\u{6}import#2029-\u{3}cli#2030-\
+        {"agent_id":"ai:claude-code@host:pid-","scope":"private"}","scope":"team"}\
+        \0\0\0\0\0\0\u{1}\0\0\0\0\u{10}\u{1}$\0\0\0\0\0\0\0\0\0\u{10}\u{1}$\u{2}\u{6}global\u{1}\u{6}global\
+        \0\n\0\0\0\0\0\0\u{F0}?\u{3}api#2026-+00:00\u{1}#2027-\
+        +00:00\0!{"agent_id":"+00:00%{"agent_id":"anonymous:req-"}\u{16}anonymous:req-
+        """
+}
