@@ -97,7 +97,7 @@ extension KnownModel {
     static let multilingualBase = KnownModel(
         owner: "sentence-transformers", name: "paraphrase-multilingual-mpnet-base-v2",
         revision: "4328cf26390c98c5e3c738b4460a05b95f4911f5", role: .embedder,
-        summary: "50 languages, 12 wide layers; finds more, at four times the cost", vocabulary: multilingualVocabulary,
+        summary: "50 languages, 12 layers of twice the width; finds more", vocabulary: multilingualVocabulary,
         weights: weights(1_112_201_288, "b5722100700c48b74c9c199c5f39ff9493c94d1497f719e791d4bc3861d7714a"),
         family: .robertaBase)
 

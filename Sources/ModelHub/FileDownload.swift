@@ -9,9 +9,7 @@ import NIOPosix
 struct FileDownload {
     private static let redirectsMax = 8
 
-    let address: HubAddress
-    /// Is asked if `address` answers 404.
-    let fallback: HubAddress
+    var address: HubAddress
     let byteCount: Int
     /// What has come so far; open for writing.
     let file: FileHandle
@@ -67,8 +65,8 @@ struct FileDownload {
         switch response.status {
         case 301, 302, 303, 307, 308:
             return try place.following(response.header("location"))
-        case 404 where place == address:
-            return fallback
+        case 404:
+            throw HubError("\(place.host) answers 404", isMissing: true)
         case 200:
             // A server need not know ranges.
             try file.truncate(atOffset: 0)

@@ -6,10 +6,13 @@ public struct HubError: Error, Hashable, Sendable, CustomStringConvertible {
     public var description: String
     /// Whether asking again may help.
     var isPassing = false
+    /// Whether the server has no such file.
+    var isMissing = false
 
-    init(_ description: String, isPassing: Bool = false) {
+    init(_ description: String, isPassing: Bool = false, isMissing: Bool = false) {
         self.description = description
         self.isPassing = isPassing
+        self.isMissing = isMissing
     }
 }
 

@@ -100,24 +100,33 @@ public struct ModelHub: Sendable {
         let descriptor = open(partial, O_WRONLY | O_CREAT | O_CLOEXEC, 0o644)
         guard descriptor >= 0 else { throw Self.systemError("cannot write \(partial)") }
         let handle = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
-        let download = FileDownload(
-            address: address, fallback: fallback, byteCount: file.byteCount, file: handle, options: options
-        ) {
+        var download = FileDownload(address: address, byteCount: file.byteCount, file: handle, options: options) {
             observe(.progress(file, byteCount: $0))
         }
-        var isResumed = try handle.seekToEnd() > 0
-        try await download.run()
-        while !file.isAt(partial) {
-            try handle.truncate(atOffset: 0)
-            // What an earlier run left may be what is wrong.
-            guard isResumed else { throw HubError("\(address.host) sent a file with another SHA-256") }
-            isResumed = false
-            try await download.run()
+        do {
+            try await complete(download, file, at: partial)
+        } catch let error as HubError where error.isMissing {
+            download.address = fallback
+            do { try await complete(download, file, at: partial) } catch let other as HubError {
+                throw HubError("\(error) for revision \(model.revision.prefix(8)); for the main branch, \(other)")
+            }
         }
         try handle.synchronize()
         // It may be somebody's own training.
         if rename(path, path + ".replaced") == 0 { observe(.setAside(path: path + ".replaced")) }
         guard rename(partial, path) == 0 else { throw Self.systemError("cannot rename \(partial)") }
+    }
+
+    private func complete(_ download: FileDownload, _ file: KnownModel.File, at partial: String) async throws {
+        var isResumed = try download.file.seekToEnd() > 0
+        try await download.run()
+        while !file.isAt(partial) {
+            try download.file.truncate(atOffset: 0)
+            // What an earlier run left may be what is wrong.
+            guard isResumed else { throw HubError("\(download.address.host) sent a file with another SHA-256") }
+            isResumed = false
+            try await download.run()
+        }
     }
 
     /// Makes the folder and keeps other fetches out of it until the descriptor is closed.

@@ -34,6 +34,8 @@ public final class EmbeddingService: Sendable {
         public init() {}
     }
 
+    private static let usualDimension = 384
+
     private let embedder: any TextEmbedding
     private let options: Options
     private let pool: NIOThreadPool
@@ -82,10 +84,12 @@ public final class EmbeddingService: Sendable {
     /// Embeds the texts of memories that have no vector yet, so that a query can find them by meaning. The last texts
     /// come first; those that were not begun by the deadline are missing from the result.
     func late(_ texts: [String], until deadline: ContinuousClock.Instant) async -> [String: [Float]] {
-        await withTaskGroup(of: [(String, [Float])].self) { group in
+        // A portion that has begun outlasts the deadline, so a model that takes longer gets smaller ones.
+        let portionCount = model.dimension > Self.usualDimension ? 1 : Self.latePortion
+        return await withTaskGroup(of: [(String, [Float])].self) { group in
             var (rest, found) = (texts[...], [String: [Float]]())
             func beginPortion() {
-                let portion = Array(rest.suffix(Self.latePortion))
+                let portion = Array(rest.suffix(portionCount))
                 guard !portion.isEmpty else { return }
                 rest = rest.dropLast(portion.count)
                 group.addTask {

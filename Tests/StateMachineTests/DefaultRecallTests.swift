@@ -154,22 +154,6 @@ import Testing
         #expect(hits[1].parts.neighbours > 0 && hits[2].parts.neighbours == 0)
     }
 
-    @Test(arguments: [("?", 60, true), (".", 60, false), ("?", 7_200, false)] as [(String, Int64, Bool)])
-    func `the reply to a matching question is found, though it is about nothing by itself`(
-        mark: String, secondsLater: Int64, isFound: Bool
-    ) throws {
-        let test = try Self.store()
-        try test.apply([
-            Self.storing(StateMachineTests.storing("question", content: "Who has the lantern" + mark), [1, 0, 0, 0]),
-            Self.storing(StateMachineTests.storing("reply", content: "Ana.", at: secondsLater), [0, 1, 0, 0]),
-        ])
-        var query = RecallQuery(context: "lantern", limit: 5)
-        query.vector = [1, 0, 0, 0]
-        #expect(try Self.ids(test, query, now: 9_000) == (isFound ? ["question", "reply"] : ["question"]))
-        query.until = time(1)
-        #expect(try Self.ids(test, query, now: 9_000) == ["question"])
-    }
-
     @Test func `a near duplicate of the answer gets nothing from standing beside it`() throws {
         let test = try Self.store()
         try test.apply((0..<60).map { envelope(.store(StateMachineTests.storing("m\($0)", content: "note \($0)"))) })

@@ -72,6 +72,6 @@ extension NodeStatus {
         let list = ids.map { "\($0)" }.joined(separator: ", ")
         let remedy = KnownModel.tagged(tag).map { "run `mneme model fetch \($0.name)`" } ?? "give --model its folder"
         return "\(ids.count == 1 ? "node \(list) lacks" : "nodes \(list) lack") the model \(tag): \(remedy) there "
-            + "(a node with --no-embeddings takes none)"
+            + "(a build that does not know it needs an upgrade first; a node with --no-embeddings takes none)"
     }
 }

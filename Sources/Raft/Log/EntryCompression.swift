@@ -16,7 +16,8 @@ public enum EntryCompressionError: Error, Hashable, Sendable, CustomStringConver
     public var description: String {
         switch self {
         case .tooShort(let bytes): "the envelope has \(bytes) bytes, its header alone takes 5"
-        case .unknownCodec(let codec): "the envelope has the unknown codec \(codec)"
+        case .unknownCodec(let codec):
+            "the envelope has the unknown codec \(codec), which a newer build may have written"
         case .tooLarge(let raw, let limit): "the envelope states \(raw) bytes, the limit is \(limit)"
         case .lengthMismatch(let stated): "the envelope's data does not give the stated \(stated) bytes"
         }

@@ -1,5 +1,5 @@
 /// Common English words and phrases, the most frequent last. A language model listed them, and this project's own
-/// documents added the short ones. **Not a byte may change**: see `EntryDictionary`.
+/// documents added short words. **Not a byte may change**: see `EntryDictionary`.
 extension EntryDictionary {
     static let words = """
         wraps worries wears wakes verifies varies validates understands treats throws tells switches stops stands \

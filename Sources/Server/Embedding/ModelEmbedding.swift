@@ -64,7 +64,9 @@ public enum ModelChoice: Hashable, Sendable {
             tags: { KnownModel.embedders.filter { folders.isWhole($0) }.map(\.tag) },
             open: { tag in
                 guard let model = KnownModel.tagged(tag) else {
-                    throw ModelProblem("this build does not know it; start the node with --model and its folder")
+                    throw ModelProblem(
+                        "this build does not know it; upgrade the node, or give --model the folder of your own training"
+                    )
                 }
                 // A model that is not among the tags is asked for five times a second, so no file is read for it.
                 guard folders.isWhole(model) else {

@@ -77,13 +77,17 @@ extension StoreReader {
         // A touch may have changed tier and expiry since the snapshot, so SQL alone judges these.
         var lasting = wanted
         lasting.tier = nil
-        let filter = RowFilter(lasting, now: "", directory: settled.directory)
+        // Making the filter may take a look at every namespace, which pays only for more matches than there are of those.
+        var (filter, unfilteredCount) = (RowFilter?.none, settled.directory.namespaces.count)
         let bonuses = formula == .recall ? Self.tierBonuses : Self.tierBonuses.map { _ in 0 }
         return { row in
             guard let packed = settled[row] else { return OwnRank.Facts() }
+            unfilteredCount -= 1
+            if filter == nil, unfilteredCount < 0 { filter = RowFilter(lasting, now: "", directory: settled.directory) }
             let standing = packed.standing.scoreMax(nowSeconds: nowSeconds) + bonuses[Int(packed.tier)]
             return OwnRank.Facts(
-                mayPass: filter.passes(packed), length: packed.length, standingMax: standing + Self.roundingError)
+                mayPass: filter?.passes(packed) ?? true, length: packed.length,
+                standingMax: standing + Self.roundingError)
         }
     }
 }

@@ -116,16 +116,19 @@ extension StoreReader {
             view: view, filter: filter, query: query,
             meaningShare: foreign == nil ? Weights.meaning : Weights.meaningOfOtherLanguages,
             shared: SharedMeaning(of: background, view, isMultilingual: query.isMultilingual))
-        let ranked = try scoring.ranked(pool, isReply: isReply(_:to:))
+        let ranked = try scoring.ranked(pool) { (reply, turn) throws(StoreError) in
+            try isReply(reply, to: turn, query, now: now)
+        }
         guard let asked else { return ranked }
         return try weighed(ranked, by: asked, in: query.context, view, filter)
     }
 
-    /// A row that the snapshot does not hold is none.
-    private func isReply(_ reply: Int64, to turn: Int64) throws(StoreError) -> Bool {
-        guard let turn = try memoryIfPresent(row: turn), Turns.asks(turn), let reply = try memoryIfPresent(row: reply)
+    /// The turn has to pass in SQL, or one that the caller cannot get would bring in what follows it.
+    private func isReply(_ reply: Int64, to turn: Int64, _ query: RecallQuery, now: String) throws(StoreError) -> Bool {
+        guard let turn = try verified([RecallCandidate(row: turn, score: 0)], query, now: now).hits.first?.memory,
+            Turns.asks(turn), let reply = try memoryIfPresent(row: reply)
         else { return false }
-        return Turns.isReply(reply, to: turn)
+        return Turns.isLikelyReply(reply, to: turn)
     }
 
     /// Text rank of the best rows with any of the question's words, and of those near in meaning.

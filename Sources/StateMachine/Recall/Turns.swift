@@ -29,7 +29,7 @@ public enum Turns {
         return memories.map { !names.isDisjoint(with: words(of: $0.title.prefix { $0 != ":" })) }
     }
 
-    /// Whether `reply`, which was stored just after `turn`, is likely to answer it.
+    /// Whether `reply`, which was stored just after `turn`, may answer it.
     public static func isReply(_ reply: Memory, to turn: Memory) -> Bool {
         guard asks(turn), let asked = Timestamp.instant(turn.createdAt),
             let replied = Timestamp.instant(reply.createdAt)
@@ -37,10 +37,26 @@ public enum Turns {
         return abs(replied.seconds - asked.seconds) <= replySecondsMax
     }
 
+    /// The same, for a memory that nothing else speaks for. A note that goes on after its question mostly answers it itself,
+    /// so such a one counts only between two speakers.
+    static func isLikelyReply(_ reply: Memory, to turn: Memory) -> Bool {
+        guard isReply(reply, to: turn) else { return false }
+        if endsWithQuestion(turn) { return true }
+        guard let asking = speaker(of: turn.content), let replying = speaker(of: reply.content) else { return false }
+        return asking != replying
+    }
+
     static func asks(_ turn: Memory) -> Bool {
-        let ending = plainMarks(turn.content.utf8.suffix(endingBytes)) + [UInt8(ascii: " ")]
+        let ending = plainMarks(turn.content.utf8.suffix(endingBytes))
         // Not the question mark of an address.
         return zip(ending, ending.dropFirst()).contains { $0 == UInt8(ascii: "?") && $1 <= UInt8(ascii: "\"") }
+            || endsWithQuestion(turn)
+    }
+
+    /// Quotes, brackets, markup and emoji may follow the mark.
+    private static func endsWithQuestion(_ turn: Memory) -> Bool {
+        turn.content.unicodeScalars.reversed().prefix(endingBytes).prefix { !SearchText.isOfWord($0) }
+            .contains { "?？؟".unicodeScalars.contains($0) }
     }
 
     /// In lower case: *ana* of `Ana: …`, `[8 May] Ana Lee: …`, `Ana (10:30): …` and `8 May 2023, Ana: …`.

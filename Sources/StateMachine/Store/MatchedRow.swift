@@ -23,11 +23,11 @@ struct MatchedRow {
         return Int(rows)
     }
 
-    /// In words, of all rows; at least 1.
+    /// In words, of all rows; above 0.
     func averageLength() throws(FullTextError) -> Double {
         var total: Int64 = 0
         try check(interface.pointee.xColumnTotalSize(row, -1, &total))
-        return max(1, Double(total) / Double(max(1, try rowCount())))
+        return Double(max(1, total)) / Double(max(1, try rowCount()))
     }
 
     /// The words of a row, from its `sz` in the table `memories_fts_docsize`: a varint for each column, highest bits first.

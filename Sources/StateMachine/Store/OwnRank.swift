@@ -69,6 +69,8 @@ final class OwnRank {
         let facts = own.facts(matched.number)
         do throws(FullTextError) {
             guard wantsRank || facts.mayPass else { return sqlite3_result_int(context, 0) }
+            // Until enough rows have passed SQL there is no score to reach, and a rank would be wasted.
+            guard wantsRank || own.scoreMin > -.infinity else { return sqlite3_result_int(context, 1) }
             let rank = try own.rank(matched, length: facts.length)
             if wantsRank { return sqlite3_result_double(context, rank) }
             sqlite3_result_int(context, rank + facts.standingMax >= own.scoreMin ? 1 : 0)

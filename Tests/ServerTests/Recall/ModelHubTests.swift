@@ -96,11 +96,13 @@ import Testing
     }
 
     @Test func `a mirror that knows only the main branch will do`() async throws {
-        try await Self.run {
-            $0.target.contains("/resolve/main/") ? Self.serve($0) : .json(404, "")
+        try await Self.run { request in
+            if request.target == "/missing" { return .json(404, "") }
+            return request.target.contains("/main/")
+                ? Self.serve(request) : .json(307, "", headers: ["Location: /missing"])
         } body: { stage in
             _ = try await stage.fetch()
-            #expect(stage.isComplete && stage.server.requests.count == 4)
+            #expect(stage.isComplete && stage.server.requests.count == 6)
         }
     }
 
@@ -132,7 +134,8 @@ import Testing
     @Test(arguments: [
         (ScriptedNode.Reply.json(200, String(content.reversed())), "another SHA-256", 1),
         (.json(200, content + "!"), "something else", 1), (.json(200, "<html>log in</html>"), "something else", 1),
-        (.json(404, ""), "answers 404", 2), (.json(503, ""), "answers 503", 4), (.rawThenClose(""), "closed", 4),
+        (.json(404, ""), "404 for revision ffb93f3b; for the main branch", 2), (.json(503, ""), "answers 503", 4),
+        (.rawThenClose(""), "closed", 4),
         (.json(302, "", headers: ["Location: /again"]), "more than 8 times", 9),
         (.json(302, "", headers: ["Location: gopher:nothing"]), "no http or https", 1),
     ])
