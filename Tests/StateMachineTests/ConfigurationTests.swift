@@ -91,6 +91,6 @@ import Testing
             try database.execute("UPDATE meta SET schema_version = 1")
         }
         let error = #expect(throws: StoreError.self) { try test.reopen() }
-        #expect(error?.description.contains("schema version 1, this build knows 2 to 11") == true)
+        #expect(error?.description.contains("schema version 1, this build knows 2 to 13") == true)
     }
 }

@@ -126,6 +126,7 @@ final class ApplyContext {
             if level >= FeatureLevel.rules, !meta.hasRules { try addRuleTables() }
             if level >= FeatureLevel.keys, !meta.hasKeys { try addKeyTables() }
             if level >= FeatureLevel.models, !meta.hasModels { try addModelTables() }
+            if level >= FeatureLevel.integrity, !meta.hasIntegrityRules { try addIntegrityTables() }
             outcome = OutcomeCodec.encode(.none)
         } else if entry.command.isEmpty {
             try digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)

@@ -12,6 +12,9 @@ public enum FeatureLevel {
     public static let keys: UInt16 = 5
     /// This level adds the cluster's embedding model, the passages of long memories, and vectors of 16-bit floats.
     public static let models: UInt16 = 6
-    /// This build follows every level up to this one. Level 7 adds the log's dictionary, and nothing to the store.
-    public static let max: UInt16 = 7
+    // Level 7 adds the log's dictionary, and nothing to the store.
+    /// This level adds the apply rules that keep peers, clocks and other teams from destroying or exposing data.
+    public static let integrity: UInt16 = 8
+    /// This build follows every level up to this one.
+    public static let max = integrity
 }

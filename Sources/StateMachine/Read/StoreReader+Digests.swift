@@ -74,6 +74,7 @@ extension StoreReader {
         var later: [String] = hasRules ? Table.ofRules.map(\.name) : []
         if hasKeys { later += Table.ofKeys.map(\.name) }
         if database.hasModelTables { later += Table.ofModels.map(\.name) }
+        if database.hasIntegrityTables { later += Table.ofIntegrity.map(\.name) }
         return (names + later).compactMap { name in Table.keys[name].map { (name, $0) } }
     }
 }

@@ -20,7 +20,10 @@ enum Schema {
     /// Those of feature level 6 lead from 8 to 10 or from 9 to 11.
     static let modelsVersion: Int64 = 10
     static let modelsAndWordsVersion: Int64 = 11
-    static let version = modelsAndWordsVersion
+    /// Those of feature level 8 lead from 10 to 12 or from 11 to 13.
+    static let integrityVersion: Int64 = 12
+    static let integrityAndWordsVersion: Int64 = 13
+    static let version = integrityAndWordsVersion
     /// Bytes. An FTS5 leaf (4050 bytes) fills one page; twice the size measured no faster and writes more per commit.
     static let pageBytes = 4096
 
@@ -103,20 +106,20 @@ struct Meta: Hashable {
 
     /// Whether the tables of feature level 3 are there.
     var hasChanges: Bool { schemaVersion >= Schema.changesVersion }
-    /// Whether the text index has the words of every script.
-    var hasWords: Bool {
-        schemaVersion >= Schema.wordsVersion && schemaVersion != Schema.rulesVersion
-            && schemaVersion != Schema.keysVersion && schemaVersion != Schema.modelsVersion
-    }
+    /// Whether the text index has the words of every script. From `wordsVersion` on, the odd versions do.
+    var hasWords: Bool { schemaVersion >= Schema.wordsVersion && !schemaVersion.isMultiple(of: 2) }
     /// Whether the rules of feature level 4 are in force.
     var hasRules: Bool { schemaVersion >= Schema.rulesVersion }
     var hasKeys: Bool { schemaVersion >= Schema.keysVersion }
     var hasModels: Bool { schemaVersion >= Schema.modelsVersion }
+    /// Whether the apply rules of feature level 8 are in force.
+    var hasIntegrityRules: Bool { schemaVersion >= Schema.integrityVersion }
     /// Whether apply keeps what somebody was promised where v0.6.3, and the first builds with it, forget it: a life, a
     /// condition, a policy. Earlier entries of a log have to come to the same rows as ever.
     var keepsPromises: Bool { hasChanges }
     /// The level of the commands that can follow.
     var featureLevel: UInt16 {
+        if hasIntegrityRules { return FeatureLevel.integrity }
         if hasModels { return FeatureLevel.models }
         if hasKeys { return FeatureLevel.keys }
         if hasRules { return FeatureLevel.rules }

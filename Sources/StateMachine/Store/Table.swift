@@ -70,7 +70,9 @@ struct Table: Sendable {
         var keys = [
             "meta": "one", "configuration": "one", "memories": "row", "registers": "key", "sessions": "number",
         ]
-        for table in ofBaseline + ofChanges + ofRules + ofKeys + ofModels { keys[table.name] = table.key }
+        for table in ofBaseline + ofChanges + ofRules + ofKeys + ofModels + ofIntegrity {
+            keys[table.name] = table.key
+        }
         return keys
     }()
 }

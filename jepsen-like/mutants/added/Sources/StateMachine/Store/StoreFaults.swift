@@ -51,6 +51,9 @@ enum StoreFaults {
         if !writer.context.meta.hasModels {
             for definition in Table.modelDefinitions { try writer.database.execute(definition) }
         }
+        if !writer.context.meta.hasIntegrityRules {
+            for definition in Table.integrityDefinitions { try writer.database.execute(definition) }
+        }
         try writer.context.meta.write(writer.context.statements.updateMeta)
         try writer.database.statement("COMMIT").run()
         try writer.checkpoint()
