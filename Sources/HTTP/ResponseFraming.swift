@@ -34,10 +34,14 @@ struct ResponseFraming {
             bytes.writeString("\(response.status) \(HTTPResponseStatus(statusCode: response.status).reasonPhrase)\r\n")
         }
         var hasLength = false
+        var hasCacheControl = false
         for field in response.headers.fields {
             if ASCII.equalIgnoringCase(field.name, "content-length") { hasLength = true }
+            if ASCII.equalIgnoringCase(field.name, "cache-control") { hasCacheControl = true }
             Self.write(field.name, field.value, to: &bytes)
         }
+        // A shared cache does not treat `X-API-Key` as a credential, and would serve one caller's response to others.
+        if !hasCacheControl { bytes.writeStaticString("Cache-Control: no-store\r\n") }
         if response.status == 204 || response.status == 304 {
             hasBody = false
         } else if !hasLength {

@@ -10,7 +10,7 @@ enum BackupRoutes {
         let copy = try await call.operations.backup(call.caller)
         let frame = try BackupFrame(copy.manifest)
         let headers = [
-            ("content-type", "application/octet-stream"), ("cache-control", "no-store"),
+            ("content-type", "application/octet-stream"),
             ("x-mneme-applied-index", "\(copy.manifest.index)"),
         ]
         var response = APIResponse(status: 200, headers: APIHeaders(headers), body: frame.head)

@@ -101,9 +101,7 @@ enum KeyRoutes {
 
     private static func answer(_ made: Stamped<NewKey>, _ call: RouteCall) -> APIResponse {
         let body = document(made.value.key, call).adding("mode", .string("\(call.operations.doorStanding.mode)"))
-        var response = made.answer(201, body.adding("secret", made.value.secret.map(JSONValue.string)))
-        response.add("cache-control", "no-store")
-        return response
+        return made.answer(201, body.adding("secret", made.value.secret.map(JSONValue.string)))
     }
 
     private static func document(_ key: AccessKey, _ call: RouteCall) -> JSONValue {
