@@ -62,9 +62,10 @@ public final class MCPDoor: Sendable {
         let resources = ResourceReads(operations: operations, caller: caller)
         switch request.method {
         case "tools/call":
-            let arguments = request.parameters["arguments"]?.objectValue ?? JSONObject()
+            let tool = try offer.tool(of: request)
+            let arguments = try tool.arguments(of: request)
             let call = ToolCall(arguments: arguments, caller: caller, operations: operations, featureTier: offer.tier)
-            return Offer.toolResult(try await offer.tool(of: request).run(call))
+            return Offer.toolResult(try await tool.run(call))
         case "resources/list": return try await resources.list(after: request.parameters["cursor"]?.stringValue)
         case "resources/read": return try await resources.read(request)
         case "completion/complete": return try await resources.complete(request.parameters)
@@ -107,9 +108,7 @@ public final class MCPDoor: Sendable {
         guard listenerCount.load(ordering: .relaxed) < Self.listenersMax else {
             throw CallFailure("a node has at most \(Self.listenersMax) listeners", outcome: .unavailable)
         }
-        let headers = [
-            ("content-type", "text/event-stream"), ("cache-control", "no-cache"), ("x-accel-buffering", "no"),
-        ]
+        let headers = [("content-type", "text/event-stream"), ("x-accel-buffering", "no")]
         var response = APIResponse(status: 200, headers: APIHeaders(headers), body: Self.event(notices.acknowledgement))
         response.stream = { [self] body in
             listenerCount.add(1, ordering: .relaxed)

@@ -40,12 +40,12 @@ class PlainClient:
             self.process = stack.enter_context(
                 subprocess.Popen([MNEME, *ARGUMENTS], env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
 
-    async def ask(self, method, parameters):
+    async def ask(self, method, parameters, member="result"):
         message = json.dumps({"jsonrpc": "2.0", "id": 1, "method": method, "params": parameters})
         if not self.process:
-            return over_http(self.port, "/mcp", message)["result"]
+            return over_http(self.port, "/mcp", message)[member]
         print(message, file=self.process.stdin, flush=True)
-        return json.loads(self.process.stdout.readline())["result"]
+        return json.loads(self.process.stdout.readline())[member]
 
 
 class OfficialClient:
@@ -143,6 +143,10 @@ async def play(transport, nodes, ollama):
             await clients[-1].open(stack, port, own if transport == "stdio" else None)
         agent = Agent(clients, has_language_model=transport == "stdio")
         offered = {tool["name"] for tool in (await agent.ask("tools/list"))["tools"]}
+        # The official clients cannot send such arguments.
+        for arguments in ['{"dry_run":true}', [{"dry_run": True}]] if CLIENT == "plain" else []:
+            error = await clients[0].ask("tools/call", {"name": "memory_archive_purge", "arguments": arguments}, "error")
+            assert error["code"] == -32602, error
         for step in steps.ALL:
             await asyncio.wait_for(step(agent), 90)
         assert agent.called == offered and len(offered) == 43, offered - agent.called

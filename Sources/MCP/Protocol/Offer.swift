@@ -50,9 +50,9 @@ public struct Offer: Sendable {
             let tools = Tool.all.filter { $0.isIn(profile) }.map { $0.json(profile) }
             return ["tools": .array(tools), "toolsVersion": "2026-04-26"]
         case "prompts/list": return Prompts.list
-        case "prompts/get": return try Prompts.prompt(request.parameters, profile)
+        case "prompts/get": return try Prompts.prompt(request, profile)
         case "resources/templates/list": return Resource.templates
-        case "tools/call": _ = try tool(of: request)
+        case "tools/call": _ = try tool(of: request).arguments(of: request)
         case "resources/subscribe", "resources/unsubscribe": if !hasSession { throw request.unknownMethod }
         case "resources/list", "resources/read", "completion/complete", "subscriptions/listen", Notices.method: break
         default: throw request.unknownMethod

@@ -12,14 +12,18 @@ enum Prompts {
         return ["prompts": [rules, sheet]]
     }
 
-    static func prompt(_ parameters: JSONValue, _ profile: Offer.Profile) throws(RPCError) -> JSONValue {
+    static func prompt(_ request: RPCMessage, _ profile: Offer.Profile) throws(RPCError) -> JSONValue {
+        let arguments = try request.arguments()
         var text: String
-        switch parameters["name"]?.stringValue ?? "" {
+        switch request.parameters["name"]?.stringValue ?? "" {
         case "": throw RPCError(.invalidParameters, "missing or empty prompt name")
         case "recall-first":
             text = rules
             if profile == .full { text += "\n- Call memory_capabilities once, to learn what this server can do." }
-            if let namespace = parameters["arguments"]?["namespace"], namespace.stringValue != nil {
+            if let namespace = arguments["namespace"], !namespace.isNull {
+                guard namespace.stringValue != nil else {
+                    throw RPCError(.invalidParameters, "namespace must be a string")
+                }
                 text += "\nScope every recall to the namespace \(namespace.text)."
             }
         case "memory-workflow":

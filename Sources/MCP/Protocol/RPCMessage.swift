@@ -59,6 +59,16 @@ public struct RPCMessage: Sendable {
         rpcVersion = version
     }
 
+    /// The arguments of a tool or prompt. Null counts as none, because clients encode an absent map that way.
+    func arguments() throws(RPCError) -> JSONObject {
+        guard let value = parameters["arguments"], !value.isNull else { return JSONObject() }
+        guard let object = value.objectValue else {
+            let hint = value.stringValue == nil ? "" : ", not a string that contains JSON"
+            throw RPCError(.invalidParameters, "arguments must be an object\(hint); nothing was done")
+        }
+        return object
+    }
+
     /// JavaScript writes half of a surrogate pair where it cuts a text. Its call waits for a reply with its id.
     private static func id(despiteHalfCharactersIn bytes: [UInt8]) -> JSONValue? {
         var plain = bytes

@@ -39,6 +39,10 @@ extension RPCMessage {
     /// Checks what every request of its era has to bring.
     func checkEnvelope() throws(RPCError) {
         guard rpcVersion == "2.0" else { throw RPCError(.invalidRequest, #"invalid JSON-RPC version (must be "2.0")"#) }
+        // Some languages encode an empty map as an empty array.
+        guard parameters.objectValue != nil || parameters.isNull || parameters == [] else {
+            throw RPCError(.invalidParameters, "params must be an object")
+        }
         guard isStateless else { return }
         guard let version = meta("protocolVersion")?.stringValue else { throw Self.missingMeta("protocolVersion") }
         guard version == Revision.stateless else { throw Revision.unsupported(version) }

@@ -52,6 +52,10 @@ struct Tool: Sendable {
         MemoryTools.update, MemoryTools.delete,
     ]
 
+    private static let callMembers: Set = ["name", "arguments", "_meta", "task", "inputResponses", "requestState"]
+    /// Arguments that narrow what a write reaches. Ignoring one would widen the write.
+    private static let filters = ["as_agent", "namespace_filter", "agent_filter"]
+
     func isIn(_ profile: Offer.Profile) -> Bool { profile == .full || Self.core.contains { $0.name == name } }
 
     func json(_ profile: Offer.Profile) -> JSONValue {
@@ -72,6 +76,23 @@ struct Tool: Sendable {
         ]
     }
 
+    /// The arguments of a call. A sweep without arguments removes everything, so it also refuses a call whose arguments
+    /// may have been lost on the way: null, or a member of `params` that the protocol does not define.
+    func arguments(of request: RPCMessage) throws(RPCError) -> JSONObject {
+        let isMisplacedDryRun = effect != .reads && request.parameters.asksForDryRun
+        if isMisplacedDryRun { throw RPCError(.invalidParameters, "dry_run belongs in arguments; nothing was done") }
+        for member in request.parameters.objectValue?.members ?? [] where effect == .sweeps {
+            if member.key == "arguments", member.value.isNull {
+                throw RPCError(.invalidParameters, "arguments must be an object, or be left out; nothing was done")
+            }
+            guard Self.callMembers.contains(member.key) else {
+                let key = Validation.shortened(member.key)
+                throw RPCError(.invalidParameters, "unknown member '\(key)' of params; nothing was done")
+            }
+        }
+        return try request.arguments()
+    }
+
     /// Returns the text of the result.
     func run(_ asked: ToolCall) async throws -> String {
         var call = asked
@@ -79,6 +100,9 @@ struct Tool: Sendable {
             try refuseWhatIsNotUnderstood(call.arguments)
         } else if effect != .reads, JSONValue.object(call.arguments).asksForDryRun {
             throw CallFailure("\(name) has no dry_run; nothing was done")
+        }
+        for key in Self.filters where effect != .reads && call.arguments[key]?.isNull == false {
+            if call.text(key) == nil { throw CallFailure("\(key) must be of type string; nothing was done") }
         }
         call.caller.idempotency = effect == .reads ? nil : try idempotency(call)
         call.caller = call.caller.looking(from: call.name("as_agent"))
