@@ -45,6 +45,11 @@ public final class MemoryOperations: Sendable {
     /// One reading of the cluster's clock.
     struct Moment {
         var nanoseconds: Int64
+        /// These two are set while the machine's clock differs from the cluster's.
+        var laterClockNanoseconds: Int64?
+        var clockDisagreement: String?
+
+        var ttlStartNanoseconds: Int64 { laterClockNanoseconds ?? nanoseconds }
         var text: String { Timestamp.text(nanoseconds: nanoseconds) }
     }
 
@@ -130,6 +135,8 @@ public final class MemoryOperations: Sendable {
     ) async throws(OperationError) -> Committed {
         try caller.require(access)
         try caller.checkClaim()
+        // Apply checks the command's time against the agreed one.
+        try await synchronizeClock()
         var envelope = CommandEnvelope(
             timeNanoseconds: now.nanoseconds, idempotency: terms.isDryRun ? nil : caller.idempotency, command: command,
             caller: caller.saidName)

@@ -14,6 +14,8 @@ import Darwin
 public struct OperationOptions: Sendable {
     /// Wall clock, nanoseconds since 1970 UTC.
     public var clockNanoseconds: @Sendable () -> Int64
+    /// nil when the clock is not compared with others.
+    public var clockSynchronization: (any ClockSynchronization)?
     /// 64 unpredictable bits.
     public var random: @Sendable () -> UInt64
     public var timeToLive: TimeToLive
@@ -32,12 +34,14 @@ public struct OperationOptions: Sendable {
 
     public init(
         clockNanoseconds: @escaping @Sendable () -> Int64 = OperationOptions.wallClockNanoseconds,
+        clockSynchronization: (any ClockSynchronization)? = nil,
         random: @escaping @Sendable () -> UInt64 = OperationOptions.systemRandom,
         timeToLive: TimeToLive = TimeToLive(), archivesOnCollect: Bool = true, writeTimeoutMilliseconds: Int = 10_000,
         readTimeoutMilliseconds: Int = 5_000, door: DoorOptions = DoorOptions(), removalStepBytes: Int = 64 << 20,
         logger: Logger = Logger(label: "mneme.api")
     ) {
         self.clockNanoseconds = clockNanoseconds
+        self.clockSynchronization = clockSynchronization
         self.random = random
         self.timeToLive = timeToLive
         self.archivesOnCollect = archivesOnCollect

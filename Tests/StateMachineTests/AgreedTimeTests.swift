@@ -6,10 +6,10 @@ import Testing
 @Suite struct AgreedTimeTests {
     private static let day: Int64 = 86_400
 
-    private static func store() throws -> TestStore {
+    private static func store(level: UInt16 = FeatureLevel.max) throws -> TestStore {
         let test = try TestStore()
         _ = try test.store.apply([
-            LogCommand(index: 1, term: 1, kind: .configuration(featureLevel: FeatureLevel.max), command: [1])
+            LogCommand(index: 1, term: 1, kind: .configuration(featureLevel: level), command: [1])
         ])
         return test
     }
@@ -69,6 +69,24 @@ import Testing
         #expect(Self.seconds(test) == 900 * Self.day)
         try Self.compare(test, [20, 20, 20])
         #expect(Self.seconds(test) == 20)
+    }
+
+    @Test(
+        arguments: [
+            (FeatureLevel.integrity, [nil], true), (FeatureLevel.integrity, [nil, nil, nil], true),
+            (FeatureLevel.integrity, [20, 20, nil], false), (FeatureLevel.integrity, [20, 900_000, nil], false),
+            (FeatureLevel.integrity - 1, [nil], false),
+        ] as [(UInt16, [Int64?], Bool)])
+    func `while no voter trusts its clock, an expired memory is archived instead of overwritten`(
+        level: UInt16, answers: [Int64?], isArchived: Bool
+    ) throws {
+        let test = try Self.store(level: level)
+        try Self.compare(test, answers.map { _ in 10 })
+        try test.apply(.store(storing("old", title: "t", expiresAt: time(Self.day))))
+        try Self.compare(test, answers)
+        try test.apply(.store(storing("new", title: "t", at: 9 * Self.day)), at: 9 * Self.day)
+        #expect(try test.read { reader throws(StoreError) in try reader.isArchived("old") } == isArchived)
+        #expect(try (test.memory("new") != nil) == isArchived)
     }
 
     @Test func `nothing is collected or purged by a cut-off that lies ahead of the agreed time`() throws {

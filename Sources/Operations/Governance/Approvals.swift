@@ -67,9 +67,11 @@ extension MemoryOperations {
 
     private func decide(id: String, isApproval: Bool, _ caller: Caller) async throws(OperationError) -> Committed {
         try check(Validation.id(id))
-        let now = now()
+        let now = try await synchronizedNow()
+        // The TTL of an approved memory is counted from the command's time.
         let command = DecideCommand(
-            pendingID: id, isApproval: isApproval, caller: try agentID(of: caller), freshID: freshID(), at: now.text)
+            pendingID: id, isApproval: isApproval, caller: try agentID(of: caller), freshID: freshID(),
+            at: Timestamp.text(nanoseconds: now.ttlStartNanoseconds))
         return try await submit(.decide(command), caller, needs: .approve, at: now)
     }
 

@@ -55,7 +55,7 @@ extension MemoryOperations {
                 try reader.expiredCount(at: now.text)
             }
         }
-        let now = now()
+        let now = try await collectionTime()
         let command = CollectCommand(at: now.text, archives: options.archivesOnCollect, countMax: Self.collectBatch)
         var total = 0
         while true {
@@ -106,7 +106,7 @@ extension MemoryOperations {
         var terms = CommandTerms()
         (terms.namespace, terms.isDryRun) = (namespace, isDryRun)
         if let days, days < 0 { throw .invalid("older_than_days must be >= 0 (got \(days))") }
-        let now = now()
+        let now = days == nil ? now() : try await collectionTime()
         let before = days.map { days in
             let (age, overflow) = Int64(days).multipliedReportingOverflow(by: Self.nanosecondsPerDay)
             return Timestamp.text(nanoseconds: overflow ? .min : Timestamp.difference(now.nanoseconds, age))

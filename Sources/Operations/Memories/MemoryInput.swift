@@ -45,7 +45,7 @@ public struct CreateInput: Sendable {
     var setsLife: Bool { expiresAt != nil || ttlSeconds != nil }
 
     /// The first failing check, in the order of the contract; nil when all pass.
-    func invalidity(nowNanoseconds: Int64) -> String? {
+    func invalidity(at now: MemoryOperations.Moment) -> String? {
         if let reason = Validation.title(title) { return reason }
         if let reason = Validation.content(content) { return reason }
         if let reason = Validation.namespace(namespace) { return reason }
@@ -53,8 +53,10 @@ public struct CreateInput: Sendable {
         if let reason = Validation.tags(tags) { return reason }
         if let reason = Validation.priority(priority) { return reason }
         if let reason = Validation.confidence(confidence) { return reason }
-        if let expiresAt, let reason = Validation.expiresAt(expiresAt, nowNanoseconds: nowNanoseconds) {
-            return reason
+        if let expiresAt, let reason = Validation.expiresAt(expiresAt, nowNanoseconds: now.nanoseconds) {
+            let isWellFormed = Validation.expiresAt(expiresAt, nowNanoseconds: nil) == nil
+            guard isWellFormed, let disagreement = now.clockDisagreement else { return reason }
+            return "\(reason): \(disagreement)"
         }
         if let ttlSeconds, let reason = Validation.ttlSeconds(ttlSeconds) { return reason }
         return Validation.metadata(metadata)
@@ -64,7 +66,8 @@ public struct CreateInput: Sendable {
     ///   - agentID: written into the metadata over whatever the caller put there; nil leaves the metadata as sent.
     ///   - scope: the same.
     func command(
-        id: String, nowNanoseconds: Int64, timeToLive: TimeToLive, agentID: String?, scope: String?, _ caller: Caller
+        id: String, at now: MemoryOperations.Moment, timeToLive: TimeToLive, agentID: String?, scope: String?,
+        _ caller: Caller
     ) -> StoreCommand {
         var object = caller.vouched(metadata).objectValue ?? JSONObject()
         if let signature { object[MemorySignature.metadataKey] = signature.json }
@@ -72,12 +75,12 @@ public struct CreateInput: Sendable {
         if let scope { object["scope"] = .string(scope) }
         var expiry = expiresAt
         if expiry == nil, let seconds = ttlSeconds ?? timeToLive.seconds(tier) {
-            let (nanoseconds, overflow) = nowNanoseconds.addingReportingOverflow(seconds * 1_000_000_000)
+            let (nanoseconds, overflow) = now.ttlStartNanoseconds.addingReportingOverflow(seconds * 1_000_000_000)
             expiry = Timestamp.text(nanoseconds: overflow ? .max : nanoseconds)
         }
         return StoreCommand(
             id: id, tier: tier, namespace: namespace, title: title, content: content, tags: tags, priority: priority,
-            confidence: confidence, source: source, at: Timestamp.text(nanoseconds: nowNanoseconds),
+            confidence: confidence, source: source, at: now.text,
             expiresAt: expiry, metadata: object.text)
     }
 }

@@ -33,12 +33,12 @@ extension MemoryOperations {
         id: String, _ input: UpdateInput, expectedVersion: UInt64?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Memory> {
         try check(Validation.id(id) ?? input.invalidity)
-        let (target, now) = (try await target(id, caller), now())
+        let (target, now) = (try await target(id, caller), try await synchronizedNow())
         let command = input.command(id: target.id, at: now.text, expectedVersion: expectedVersion, caller)
         if input.signature != nil { try await requireSignatures(caller) }
         var terms = CommandTerms()
         if input.tier == .mid, let seconds = options.timeToLive.midSeconds {
-            terms.tierEnd = Timestamp.text(nanoseconds: Timestamp.adding(seconds: seconds, to: now.nanoseconds))
+            terms.tierEnd = Timestamp.text(nanoseconds: Timestamp.adding(seconds: seconds, to: now.ttlStartNanoseconds))
         }
         let committed = try await submit(.update(command), caller, at: now, terms: terms)
         try target.checkReached(committed, expectedVersion: expectedVersion)

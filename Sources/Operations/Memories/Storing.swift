@@ -22,12 +22,12 @@ extension MemoryOperations {
     public func store(
         _ input: CreateInput, readsAuthor: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Governed<StoredMemory>> {
-        let now = now()
-        try check(input.invalidity(nowNanoseconds: now.nanoseconds))
+        let now = try await synchronizedNow()
+        try check(input.invalidity(at: now))
         let agentID = try agentID(of: caller)
         try check(input.scope.flatMap(Validation.scope))
         let command = input.command(
-            id: freshID(), nowNanoseconds: now.nanoseconds, timeToLive: options.timeToLive, agentID: agentID,
+            id: freshID(), at: now, timeToLive: options.timeToLive, agentID: agentID,
             scope: input.scope, caller)
         if input.signature != nil { try await requireSignatures(caller) }
         var terms = CommandTerms()
@@ -58,11 +58,11 @@ extension MemoryOperations {
         _ inputs: [CreateInput], _ caller: Caller
     ) async throws(OperationError) -> Stamped<(created: Int, errors: [String])> {
         if inputs.count > Self.bulkItemsMax { throw .invalid("bulk operations limited to \(Self.bulkItemsMax) items") }
-        let now = now()
+        let now = try await synchronizedNow()
         var (created, errors, commands) = (0, [String](), [StoreCommand]())
         var terms = CommandTerms()
         for input in inputs {
-            if let reason = input.invalidity(nowNanoseconds: now.nanoseconds) {
+            if let reason = input.invalidity(at: now) {
                 errors.append("\(input.title): \(reason)")
                 continue
             }
@@ -70,7 +70,7 @@ extension MemoryOperations {
             if input.setsLife { terms.setLives.append(id) }
             commands.append(
                 input.command(
-                    id: id, nowNanoseconds: now.nanoseconds, timeToLive: options.timeToLive,
+                    id: id, at: now, timeToLive: options.timeToLive,
                     agentID: caller.permit?.key.agentID, scope: nil, caller))
         }
         if inputs.contains(where: { $0.signature != nil }) { try await requireSignatures(caller) }

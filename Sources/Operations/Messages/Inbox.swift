@@ -33,13 +33,13 @@ extension MemoryOperations {
         let namespace = MessageRow.inbox(of: target)
         try check(Validation.agentID(target) ?? Validation.title(title))
         try check(Validation.content(payload) ?? Validation.namespace(namespace))
-        let (sender, now) = (try agentID(of: caller), now())
+        let (sender, now) = (try agentID(of: caller), try await synchronizedNow())
         var input = CreateInput()
         (input.title, input.content, input.namespace, input.tier) = (title, payload, namespace, tier)
         (input.tags, input.priority, input.source) = (["_message"], min(max(1, priority), 10), "notify")
         input.metadata = ["message_kind": "notify", "recipient_agent_id": .string(target)]
         let command = input.command(
-            id: freshID(), nowNanoseconds: now.nanoseconds, timeToLive: options.timeToLive, agentID: sender, scope: nil,
+            id: freshID(), at: now, timeToLive: options.timeToLive, agentID: sender, scope: nil,
             caller)
         // It goes as a batch of one, because a message never waits for approval.
         let committed = try await submit(.storeBatch([command]), caller, needs: .notify, at: now)

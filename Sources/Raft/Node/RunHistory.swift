@@ -69,12 +69,12 @@ public struct RunHistory: Hashable, Sendable {
 }
 
 /// A small file of numbers, replaced as a whole: magic, the numbers with 8 bytes each, and their CRC32C in 4.
-enum MarkFile {
+package enum MarkFile {
     private static let magic = Array("MNMARKS1".utf8)
     private static let bytesMax = 1 << 20
 
     /// nil when there is no such file.
-    static func read(_ name: String, disk: any Disk) throws(DiskError) -> [UInt64]? {
+    package static func read(_ name: String, disk: any Disk) throws(DiskError) -> [UInt64]? {
         guard try disk.exists(name) else { return nil }
         let file = try disk.open(name, mode: .readOnly)
         defer { file.close() }
@@ -87,7 +87,7 @@ enum MarkFile {
     }
 
     /// Whole or not at all, and durable when it returns.
-    static func write(_ name: String, _ words: [UInt64], disk: any Disk) throws(DiskError) {
+    package static func write(_ name: String, _ words: [UInt64], disk: any Disk) throws(DiskError) {
         var bytes = magic
         bytes.reserveCapacity(magic.count + 8 * words.count + 4)
         for word in words { append(word, count: 8, to: &bytes) }

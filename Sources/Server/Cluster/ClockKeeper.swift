@@ -1,95 +1,155 @@
-/// Keeps the nodes' clocks compared: the leader asks, every voter answers, apply finds what a majority agrees on.
-///
-/// A node that doubts its own clock gives no answer, so that it cannot make a majority for a wrong time.
 import Logging
-import NIOCore
+import Operations
 import Raft
 import Service
 import StateMachine
+import Synchronization
 
-struct ClockKeeper: Sendable {
-    let nodeID: UInt64
-    let service: MemoryCluster
-    let store: MemoryStore
-    let clock: ClusterClock
-    let isLeader: @Sendable () -> Bool
-    let voters: @Sendable () -> [UInt64]
-    let logger: Logger
+/// Keeps the nodes' clocks compared: each node requests comparisons, every voter answers, and apply finds the time that a
+/// majority agrees on.
+///
+/// A node whose clock is on probation gives no answer, so that it cannot make a majority for a wrong time.
+final class ClockKeeper: ClockSynchronization {
+    private static let tick = Duration.seconds(2)
+    private static let ticksPerSave = 5
+    /// How long a comparison, and a write behind it, waits for the voters' answers.
+    private static let answerWait = Duration.seconds(2)
+
+    private let service: MemoryCluster
+    private let store: MemoryStore
+    private let voters: @Sendable () -> [UInt64]
+    private let save: @Sendable (ClockProbation) -> Void
+    private let logger: Logger
+    /// Callers share one comparison, because a new request would discard the answers to the open one.
+    private let running = Mutex<Task<ServiceError?, Never>?>(nil)
+
+    private var clock: ClusterClock { service.facts.clock }
+    private var nodeID: UInt64 { service.facts.nodeID }
+
+    init(
+        service: MemoryCluster, store: MemoryStore, voters: @escaping @Sendable () -> [UInt64],
+        save: @escaping @Sendable (ClockProbation) -> Void, logger: Logger
+    ) {
+        self.service = service
+        self.store = store
+        self.voters = voters
+        self.save = save
+        self.logger = logger
+    }
 
     /// Until the task is cancelled.
     func run() async {
         let (rounds, next) = AsyncStream.makeStream(of: AgreedTime.self, bufferingPolicy: .bufferingNewest(1))
-        store.observeTime { next.yield($0) }
+        store.observeTime { [clock] time in
+            clock.noteAgreement(time)
+            next.yield(time)
+        }
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await self.answer(rounds) }
-            group.addTask { await self.ask() }
+            group.addTask { await self.compareWhenDue() }
             await group.waitForAll()
         }
     }
 
+    // MARK: For requests
+
+    func synchronize() async throws(ServiceError) {
+        if clock.isOutdated, let failure = await compare() { throw failure }
+    }
+
+    func ttlStartNanoseconds() -> Int64 { clock.ttlStartNanoseconds() }
+
+    func disagreement() -> String? {
+        let error = clock.errorNanoseconds
+        guard !ClusterClock.areClose(error, 0) else { return nil }
+        let now = clock.wallNanoseconds()
+        return "the store's time is \(Timestamp.text(nanoseconds: now)), but this machine's clock is "
+            + "\(error.magnitude / 1_000_000_000) s \(error < 0 ? "behind" : "ahead of") it\(probationNote)"
+    }
+
+    func collectionObstacle() -> String? {
+        let (time, now) = (store.agreedTime(), clock.wallNanoseconds())
+        if clock.agreementAgeNanoseconds == nil, let disagreement = disagreement() { return disagreement }
+        guard !time.covers(now) else { return nil }
+        return "the clock shows \(Timestamp.text(nanoseconds: now)), but the last time that a majority of the clocks "
+            + "confirmed is \(Timestamp.text(nanoseconds: time.nanoseconds))\(probationNote)"
+    }
+
+    private var probation: ClockProbation? { clock.probation(agreed: store.agreedTime().nanoseconds) }
+
+    private var probationNote: String {
+        probation.map { "; this node trusts its clock again in \($0.remainingNanoseconds / 1_000_000_000 + 1) s" } ?? ""
+    }
+
+    // MARK: Comparisons
+
     private func answer(_ rounds: AsyncStream<AgreedTime>) async {
         var answered: UInt64 = 0
         for await time in rounds {
-            clock.noteAgreement(time)
-            guard time.round > answered, time.agreedRound < time.round else { continue }
+            guard time.round > answered, time.agreedRound < time.round, time.voters.contains(nodeID) else { continue }
             answered = time.round
-            // Also a learner compares its clock with what the voters say.
-            let answer = clock.answer(round: time.round)
-            guard time.voters.contains(nodeID) else { continue }
-            guard let own = answer else {
-                logger.notice(
-                    "this node's clock leapt, or it was off for long: for ten minutes its word does not count")
+            guard let own = clock.answer() else {
+                logger.notice("this node's clock jumped, or the node was off for long\(probationNote)")
                 continue
             }
-            let command = TellTimeCommand(node: nodeID, round: time.round, nanoseconds: own)
-            await submit(.tellTime(command))
+            do throws(ServiceError) {
+                _ = try await submit(.tellTime(TellTimeCommand(node: nodeID, round: time.round, nanoseconds: own)))
+            } catch {
+                logger.debug("a clock comparison was not answered: \(error)")
+            }
         }
     }
 
-    private func ask() async {
-        var schedule = ComparisonSchedule()
-        while !Task.isCancelled {
-            do { try await Task.sleep(for: .seconds(2)) } catch { return }
-            clock.look()
-            guard service.featureLevel() >= FeatureLevel.changes else { continue }
-            let voters = voters()
-            let isNew = clock.agreementAgeNanoseconds == nil
-            let now = clock.monotonicNanoseconds()
-            guard schedule.isDue(atNanoseconds: now, isLeader: isLeader(), isNew: isNew) else { continue }
-            await submit(.askTime(AskTimeCommand(voters: voters)))
+    private func compareWhenDue() async {
+        for ticks in 0... {
+            if ticks.isMultiple(of: Self.ticksPerSave), let probation { save(probation) }
+            do { try await Task.sleep(for: Self.tick) } catch { return }
+            if clock.isComparisonDue { _ = await compare() }
         }
     }
 
-    /// Nothing depends on one answer; the next round comes.
-    private func submit(_ command: Command) async {
+    /// - Returns: the error if the cluster is unavailable. The next write then tries again.
+    private func compare() async -> ServiceError? {
+        guard service.featureLevel() >= FeatureLevel.changes else { return nil }
+        let task = running.withLock { current in
+            let task = current ?? startComparison()
+            current = task
+            return task
+        }
+        return await task.value
+    }
+
+    private func startComparison() -> Task<ServiceError?, Never> {
+        Task {
+            let failure = await requestComparison()
+            if failure == nil { clock.endComparison() }
+            running.withLock { $0 = nil }
+            return failure
+        }
+    }
+
+    private func requestComparison() async -> ServiceError? {
+        let (voters, began) = (voters(), clock.beginComparison())
         do throws(ServiceError) {
-            _ = try await service.submit(
-                CommandEnvelope(timeNanoseconds: clock.wallNanoseconds(), command: command), timeoutMilliseconds: 5_000)
+            clock.noteRequest(round: try await submit(.askTime(AskTimeCommand(voters: voters))), began: began)
         } catch {
             logger.debug("the clocks are compared later: \(error)")
+            if case .unavailable = error { return error }
+            return nil
         }
+        // The agreement may have been applied before the request was noted.
+        clock.noteAgreement(store.agreedTime())
+        if voters == [nodeID], probation != nil { return nil }
+        let deadline = ContinuousClock.now + Self.answerWait
+        while clock.awaitsAgreement, ContinuousClock.now < deadline {
+            do { try await Task.sleep(for: .milliseconds(5)) } catch { break }
+        }
+        return nil
     }
-}
 
-/// When this node asks for all clocks: the leader every five minutes, and whoever has not compared its own since it started,
-/// because it goes by that alone until then.
-struct ComparisonSchedule {
-    private static let intervalNanoseconds: UInt64 = 300 * 1_000_000_000
-    private var askedAt: UInt64?
-    /// After a question that led to nothing; twice as long each time.
-    private var patience: UInt64 = 4 * 1_000_000_000
-
-    /// - Parameter isNew: this node has not compared its clock since it started.
-    mutating func isDue(atNanoseconds now: UInt64, isLeader: Bool, isNew: Bool) -> Bool {
-        guard isLeader || isNew else {
-            askedAt = nil
-            return false
-        }
-        if let askedAt {
-            guard now - askedAt >= (isNew ? patience : Self.intervalNanoseconds) else { return false }
-            if isNew { patience = min(2 * patience, Self.intervalNanoseconds) }
-        }
-        askedAt = now
-        return true
+    /// - Returns: the index of the entry.
+    private func submit(_ command: Command) async throws(ServiceError) -> UInt64 {
+        let envelope = CommandEnvelope(timeNanoseconds: clock.wallNanoseconds(), command: command)
+        return try await service.submit(envelope, timeoutMilliseconds: 5_000).index
     }
 }

@@ -1,50 +1,68 @@
-/// The wall clock of this node, corrected by what the nodes of its cluster agree on.
-///
-/// A clock that leaps is not believed for a while. A time that was agreed on before this process began is only a lower
-/// bound, because nobody knows how long the node was off.
 import Raft
 import StateMachine
 import Synchronization
 
+/// The wall clock of this node, corrected by the time that the nodes of its cluster agree on.
+///
+/// Only a comparison that this node requested itself corrects it, because any other may be old by the time it is applied
+/// here. A clock that jumps is on probation for a while. This type does no I/O; `ClockKeeper` drives it.
 final class ClusterClock: Clock {
-    /// A clock that is no further off is used as it is.
-    private static let toleranceNanoseconds: Int64 = 10 * 1_000_000_000
-    /// How long a clock that leapt has to run evenly before it is believed again.
-    private static let probationNanoseconds: UInt64 = 600 * 1_000_000_000
-    /// A node that was off for longer than this is not sure of its clock at first.
-    private static let absenceNanoseconds: Int64 = 7 * 86_400 * 1_000_000_000
+    private static let second: UInt64 = 1_000_000_000
+    /// A clock that is no further off is used as it is. A comparison that takes longer is not used.
+    private static let toleranceNanoseconds = 10 * second
+    private static let intervalNanoseconds = 300 * second
+    /// The first pause after a comparison without agreement. It doubles up to the interval.
+    private static let backoffNanoseconds = 4 * second
+    /// Writes wait for a comparison when the last one is older. Apply trusts times up to twice as far ahead.
+    private static let outdatedNanoseconds = 1_800 * second
 
+    /// An agreed time, and the steady clock's reading at that moment.
     private struct Anchor {
-        var round: UInt64
         var agreed: Int64
-        /// When this node answered, by its steady clock.
         var monotonic: UInt64
-    }
-    private struct State {
-        var anchor: Anchor?
-        var answered: (round: UInt64, monotonic: UInt64)?
-        /// Wall clock minus steady clock, when both were looked at last.
-        var offset: Int64?
-        /// Until then the own clock is not believed.
-        var probationEnd: UInt64 = 0
-    }
-    private let base: any Clock
-    /// What was agreed on before this process began, and when it did, by the steady clock. No time since can be earlier: a
-    /// machine without a battery for its clock starts in the past, and what it stored then would be over at once.
-    private let earliest: (agreed: Int64, monotonic: UInt64)?
-    private let state = Mutex(State())
 
-    /// - Parameter last: the time that was agreed on before this process began; nil: none.
-    init(base: any Clock, last: Int64?) {
-        self.base = base
-        earliest = last.map { ($0, base.monotonicNanoseconds()) }
-        guard let last else { return }
-        let away = base.wallNanoseconds().subtractingSaturated(last)
-        if away < -Self.toleranceNanoseconds || away > Self.absenceNanoseconds {
-            let end = base.monotonicNanoseconds() + Self.probationNanoseconds
-            state.withLock { $0.probationEnd = end }
+        func time(at now: UInt64) -> Int64 {
+            Timestamp.difference(agreed, Int64(clamping: monotonic) - Int64(clamping: now))
         }
     }
+    /// All moments are readings of the steady clock.
+    private struct State {
+        var anchor: Anchor?
+        /// This node's open request, and a moment before it was proposed.
+        var request: (round: UInt64, began: UInt64)?
+        var lastAgreedRound: UInt64 = 0
+        /// Wall clock minus steady clock, at the last check.
+        var offset: Int64
+        var probationEnd: UInt64
+        /// The wall clock has jumped since `anchor` was set.
+        var hasJumped = false
+        /// When the last comparison ended, with or without agreement; nil when one is needed before the next write.
+        var comparedAt: UInt64?
+        var nextRequest: UInt64 = 0
+        var backoff = ClusterClock.backoffNanoseconds
+    }
+    private let base: any Clock
+    /// The time that was agreed on before this process began. It is a lower bound during probation: a machine without a
+    /// clock battery starts in the past, and what it stored then would expire at once.
+    private let previous: Anchor?
+    private let state: Mutex<State>
+
+    /// - Parameters:
+    ///   - last: the time that was agreed on before this process began; nil: none.
+    ///   - probation: the probation that an earlier process saved.
+    init(base: any Clock, last: Int64?, probation: ClockProbation? = nil) {
+        let (own, now) = Self.read(base)
+        self.base = base
+        previous = last.map { Anchor(agreed: $0, monotonic: now) }
+        let remaining = last.map { ClockProbation.remaining(atStart: own, agreed: $0, saved: probation) } ?? 0
+        let isRecent = remaining == 0 && own.subtractingSaturated(last ?? own).magnitude < Self.outdatedNanoseconds
+        state = Mutex(
+            State(
+                offset: own.subtractingSaturated(Int64(clamping: now)), probationEnd: now + remaining,
+                comparedAt: isRecent ? now : nil))
+    }
+
+    // MARK: Reading the time
 
     func monotonicNanoseconds() -> UInt64 { base.monotonicNanoseconds() }
     func after(nanoseconds: UInt64, on lane: any Lane, _ work: @escaping @Sendable () -> Void) {
@@ -53,57 +71,128 @@ final class ClusterClock: Clock {
 
     func wallNanoseconds() -> Int64 {
         let (own, now) = (base.wallNanoseconds(), base.monotonicNanoseconds())
-        guard let anchor = state.withLock({ $0.anchor }) else {
-            guard let earliest else { return own }
-            let (least, overflow) = earliest.agreed.addingReportingOverflow(Int64(clamping: now - earliest.monotonic))
-            return overflow ? own : max(own, least)
-        }
-        let (agreed, overflow) = anchor.agreed.addingReportingOverflow(Int64(clamping: now - anchor.monotonic))
-        if overflow { return own }
-        return own.subtractingSaturated(agreed).magnitude <= Self.toleranceNanoseconds.magnitude ? own : agreed
+        let (anchor, probationEnd) = state.withLock { ($0.anchor, $0.probationEnd) }
+        if let agreed = anchor?.time(at: now) { return Self.areClose(own, agreed) ? own : agreed }
+        guard let previous, now < probationEnd else { return own }
+        return max(own, previous.time(at: now))
+    }
+
+    /// The time from which a TTL is counted. After a jump that no majority has ruled on, either clock may be the right one,
+    /// and a TTL counted from the earlier one could be over already.
+    func ttlStartNanoseconds() -> Int64 {
+        state.withLock { $0.hasJumped } ? max(base.wallNanoseconds(), wallNanoseconds()) : wallNanoseconds()
+    }
+
+    /// The time that was agreed on before this process began, once it is a probation old. A clock that is wrong for one
+    /// short run cannot move it.
+    var settledNanoseconds: Int64? {
+        guard let agreed = previous?.agreed else { return nil }
+        return wallNanoseconds().subtractingSaturated(agreed) >= ClockProbation.nanoseconds ? agreed : nil
     }
 
     /// How far the own clock is from the cluster's; 0 while nothing was agreed on.
     var errorNanoseconds: Int64 { base.wallNanoseconds().subtractingSaturated(wallNanoseconds()) }
 
-    /// When the nodes last agreed, in nanoseconds ago; nil: not since this process began.
+    /// The age of the last agreement that this node requested; nil: none since this process began.
     var agreementAgeNanoseconds: UInt64? {
-        let now = base.monotonicNanoseconds()
-        return state.withLock { $0.anchor }.map { now - $0.monotonic }
+        state.withLock { $0.anchor }.map { base.monotonicNanoseconds() - $0.monotonic }
     }
 
-    /// Compares the own clock with the steady one. To be called every few seconds.
-    func look() {
-        let (own, now) = (base.wallNanoseconds(), base.monotonicNanoseconds())
-        let offset = own.subtractingSaturated(Int64(clamping: now))
+    /// The running probation, as it is saved; nil while this node trusts its clock.
+    /// - Parameter agreed: the store's agreed time.
+    func probation(agreed: Int64) -> ClockProbation? {
+        let (own, now) = checkForJump()
+        let end = state.withLock { $0.probationEnd }
+        return now < end ? ClockProbation(agreed: agreed, wall: own, remainingNanoseconds: end - now) : nil
+    }
+
+    // MARK: Comparisons
+
+    /// This node's answer to a comparison; nil during probation.
+    func answer() -> Int64? {
+        let (own, now) = checkForJump()
+        return state.withLock { now < $0.probationEnd ? nil : own }
+    }
+
+    /// Whether a write should wait for a comparison: after a long downtime, a suspend or a jump.
+    var isOutdated: Bool {
+        let now = checkForJump().monotonic
+        return state.withLock { $0.comparedAt }.map { now > $0 + Self.outdatedNanoseconds } ?? true
+    }
+
+    var isComparisonDue: Bool {
+        let now = checkForJump().monotonic
+        return state.withLock { now >= $0.nextRequest }
+    }
+
+    /// Whether the last request is still without an agreement.
+    var awaitsAgreement: Bool { state.withLock { $0.request != nil } }
+
+    /// Call before a request is proposed. It schedules the next one, in case this one leads to nothing.
+    /// - Returns: the value for `noteRequest`.
+    func beginComparison() -> UInt64 {
+        let now = checkForJump().monotonic
         state.withLock { state in
-            if let earlier = state.offset,
-                offset.subtractingSaturated(earlier).magnitude > Self.toleranceNanoseconds.magnitude
-            {
-                state.probationEnd = now + Self.probationNanoseconds
-            }
-            state.offset = offset
+            state.nextRequest = min(now + state.backoff, now < state.probationEnd ? state.probationEnd : .max)
+            state.backoff = min(2 * state.backoff, Self.intervalNanoseconds)
         }
+        return now
     }
 
-    /// What this node says when it is asked for its clock; nil while it does not believe it itself.
-    func answer(round: UInt64) -> Int64? {
-        look()
-        let (own, now) = (base.wallNanoseconds(), base.monotonicNanoseconds())
-        return state.withLock { state in
-            // Also without a word of its own it learns from the others' agreement.
-            state.answered = (round, now)
-            return now < state.probationEnd ? nil : own
-        }
+    /// - Parameter round: the index at which the request was committed.
+    func noteRequest(round: UInt64, began: UInt64) { state.withLock { $0.request = (round, began) } }
+
+    func endComparison() {
+        let now = base.monotonicNanoseconds()
+        state.withLock { $0.comparedAt = now }
     }
 
     func noteAgreement(_ time: AgreedTime) {
+        let (current, now) = (wallNanoseconds(), base.monotonicNanoseconds())
         state.withLock { state in
-            guard let answered = state.answered, time.agreedRound == answered.round,
-                time.agreedRound != state.anchor?.round
-            else { return }
-            state.anchor = Anchor(round: answered.round, agreed: time.nanoseconds, monotonic: answered.monotonic)
+            defer { state.lastAgreedRound = max(state.lastAgreedRound, time.agreedRound) }
+            // Every answer to this round, or to a later one that replaced it, was read between `began` and now.
+            if let request = state.request, time.agreedRound >= request.round {
+                state.request = nil
+                guard now >= request.began, now - request.began <= Self.toleranceNanoseconds else { return }
+                state.anchor = Anchor(agreed: time.nanoseconds, monotonic: request.began + (now - request.began) / 2)
+                state.hasJumped = false
+                state.nextRequest = now + Self.intervalNanoseconds
+                state.backoff = Self.backoffNanoseconds
+            } else if time.agreedRound > state.lastAgreedRound,
+                state.anchor == nil || state.hasJumped || !Self.areClose(current, time.nanoseconds)
+            {
+                state.nextRequest = now
+            }
         }
+    }
+
+    /// Starts a probation if the wall clock has moved against the steady one since the last call.
+    private func checkForJump() -> (wall: Int64, monotonic: UInt64) {
+        state.withLock { state in
+            let (own, now) = Self.read(base)
+            let offset = own.subtractingSaturated(Int64(clamping: now))
+            if !Self.areClose(offset, state.offset) {
+                state.probationEnd = now + UInt64(ClockProbation.nanoseconds)
+                state.hasJumped = true
+                state.comparedAt = nil
+                state.nextRequest = now
+            }
+            state.offset = offset
+            return (own, now)
+        }
+    }
+
+    /// Reads both clocks, and repeats that if the process was paused in between, which would look like a jump.
+    private static func read(_ base: any Clock) -> (wall: Int64, monotonic: UInt64) {
+        while true {
+            let (now, own) = (base.monotonicNanoseconds(), base.wallNanoseconds())
+            if base.monotonicNanoseconds() - now < second { return (own, now) }
+        }
+    }
+
+    static func areClose(_ first: Int64, _ second: Int64) -> Bool {
+        first.subtractingSaturated(second).magnitude <= toleranceNanoseconds
     }
 }
 

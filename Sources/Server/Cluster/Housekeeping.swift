@@ -17,6 +17,8 @@ struct Housekeeping: Sendable {
         var step: RemovalStep
     }
     private static let batch = 500
+    /// The pause after the start, and while there is no agreed time.
+    private static let shortPauseSeconds: Int64 = 10
     /// Clocks are compared more often than this.
     private static let agreementNanosecondsMax: UInt64 = 900 * 1_000_000_000
     private static let nanosecondsPerDay: Int64 = 86_400_000_000_000
@@ -27,33 +29,51 @@ struct Housekeeping: Sendable {
     let clock: ClusterClock
     let logger: Logger
 
-    /// Until the task is cancelled.
+    /// Runs until the task is cancelled. The first pass comes soon after the start, because a personal node rarely lives
+    /// for a whole interval.
     func run() async {
-        while !Task.isCancelled {
-            do { try await Task.sleep(for: .seconds(options.intervalSeconds)) } catch { return }
-            guard isLeader(), service.hasBaseline(), isTimeAgreed() else { continue }
-            do throws(ServiceError) {
-                try await collect()
-                try await purge()
-            } catch {
-                // Whoever leads next tries again; nothing depends on when it happens.
-                logger.notice("housekeeping was put off: \(error)")
+        let shortPause = min(options.intervalSeconds, Self.shortPauseSeconds)
+        var pause = shortPause
+        var isFirstPass = true
+        var hasWarned = false
+        while true {
+            do { try await Task.sleep(for: .seconds(pause)) } catch { return }
+            guard service.hasBaseline() else { continue }
+            guard isTimeAgreed else {
+                if isLeader(), !hasWarned {
+                    logger.warning(
+                        "nothing is collected or purged: no majority of the nodes' clocks agrees on the time")
+                    hasWarned = true
+                }
+                pause = shortPause
+                continue
             }
+            if isLeader() { await pass(isFirst: isFirstPass) }
+            pause = options.intervalSeconds
+            isFirstPass = false
+            hasWarned = false
         }
     }
 
-    /// Whether there is a time to go by: what is gone by a wrong clock is gone for good.
-    private func isTimeAgreed() -> Bool {
+    private var isTimeAgreed: Bool {
         guard service.featureLevel() >= FeatureLevel.changes else { return true }
-        if let age = clock.agreementAgeNanoseconds, age < Self.agreementNanosecondsMax { return true }
-        logger.warning("nothing is collected or purged: no majority of the nodes' clocks agrees on the time")
-        return false
+        return clock.agreementAgeNanoseconds.map { $0 < Self.agreementNanosecondsMax } ?? false
     }
 
-    /// - Returns: memories collected.
-    @discardableResult
-    func collect() async throws(ServiceError) -> Int {
+    /// - Parameter isFirst: the clock may have been wrong since the start, so it only decides what can be undone.
+    private func pass(isFirst: Bool) async {
         let now = clock.wallNanoseconds()
+        let permanent = isFirst ? clock.settledNanoseconds : now
+        do throws(ServiceError) {
+            if let time = options.archivesOnCollect ? now : permanent { try await collect(at: time) }
+            if let permanent { try await purge(at: permanent) }
+        } catch {
+            // Whoever leads next tries again; nothing depends on when it happens.
+            logger.notice("housekeeping was put off: \(error)")
+        }
+    }
+
+    private func collect(at now: Int64) async throws(ServiceError) {
         let at = Timestamp.text(nanoseconds: now)
         var total = 0
         while try await service.read({ reader throws(StoreError) in try reader.hasExpired(at: at) }) {
@@ -70,12 +90,10 @@ struct Housekeeping: Sendable {
             total += count
         }
         if total > 0 { logger.info("collected \(total) expired memories") }
-        return total
     }
 
-    private func purge() async throws(ServiceError) {
+    private func purge(at now: Int64) async throws(ServiceError) {
         guard let days = options.archiveDaysMax else { return }
-        let now = clock.wallNanoseconds()
         let (age, overflow) = days.multipliedReportingOverflow(by: Self.nanosecondsPerDay)
         guard !overflow else { return }
         let before = Timestamp.text(nanoseconds: now.subtractingSaturated(age))

@@ -87,10 +87,11 @@ public final class NodeServer: Sendable {
         let raftAddress = try await listen(parts, node, ending)
         let service = parts.makeService(node, ending)
         let federation = parts.makeFederation(service, node, logger: logger)
+        let clockKeeper = parts.makeClockKeeper(service, node, logger: logger)
         let listeners = makeListeners(
-            parts.makeAPI(service, node, federation, logger: logger), options: httpOptions, tls: tls,
+            parts.makeAPI(service, node, federation, clockKeeper, logger: logger), options: httpOptions, tls: tls,
             loops: parts.clientLoops, raftAddress: raftAddress, ready: ready)
-        var background = parts.startBackground(service, node, federation, logger: logger)
+        var background = parts.startBackground(service, node, federation, clockKeeper, logger: logger)
         if let personal = configuration.personal {
             let vectorCount: @Sendable () -> Int = { store.vectorCount() }
             background.append(Task { await personal.watch(listeners[0], ending, vectorCount: vectorCount) })

@@ -48,7 +48,9 @@ struct RunningParts {
         let loop = raftLoops.next()
         clock = SystemClock(timerLoop: loop)
         let agreed = store.agreedTime()
-        clusterClock = ClusterClock(base: clock, last: agreed.agreedRound > 0 ? agreed.nanoseconds : nil)
+        clusterClock = ClusterClock(
+            base: clock, last: agreed.agreedRound > 0 ? agreed.nanoseconds : nil,
+            probation: ClockProbation.read(from: directory.logDisk))
         threads = try Threads(coreLoop: loop)
         let runs = try Self.beginRun(disk: directory.logDisk, lane: threads.marks, logger: logger)
         let seeds = configuration.founding.seeds
@@ -142,11 +144,11 @@ struct RunningParts {
 
     /// What a node does beside serving.
     func startBackground(
-        _ service: MemoryCluster, _ node: RaftNode, _ federation: Federation?, logger: Logger
+        _ service: MemoryCluster, _ node: RaftNode, _ federation: Federation?, _ clockKeeper: ClockKeeper,
+        logger: Logger
     ) -> [Task<Void, Never>] {
         let housekeeping = makeHousekeeping(service, node, logger: logger)
         let webhooks = makeWebhooks(service, node, logger: logger)
-        let clockKeeper = makeClockKeeper(service, node, logger: logger)
         let migrator = makeRowMigrator(service, node, logger: logger)
         let addressKeeper = AddressKeeper(node: node, transport: transport, logger: logger)
         var tasks = [
@@ -182,9 +184,14 @@ struct RunningParts {
 
     func makeClockKeeper(_ service: MemoryCluster, _ node: RaftNode, logger: Logger) -> ClockKeeper {
         ClockKeeper(
-            nodeID: configuration.nodeID, service: service, store: store, clock: clusterClock,
-            isLeader: { node.status.role == .leader },
-            voters: { node.status.configuration.voters.map(\.rawValue).sorted() }, logger: logger)
+            service: service, store: store, voters: { node.status.configuration.voters.map(\.rawValue).sorted() },
+            save: { [disk = directory.logDisk, lane = threads.marks] probation in
+                lane.submit {
+                    do throws(DiskError) { try probation.write(to: disk) } catch {
+                        logger.warning("the clock's probation may start over at the next start: \(error)")
+                    }
+                }
+            }, logger: logger)
     }
 
     /// nil: this node computes no vectors.
@@ -214,7 +221,10 @@ struct RunningParts {
             logger: logger)
     }
 
-    func makeAPI(_ service: MemoryCluster, _ node: RaftNode, _ federation: Federation?, logger: Logger) -> MemoryAPI {
+    func makeAPI(
+        _ service: MemoryCluster, _ node: RaftNode, _ federation: Federation?, _ clockKeeper: ClockKeeper,
+        logger: Logger
+    ) -> MemoryAPI {
         let membership = MembershipService(
             door: NodeMembershipDoor(node: node, clock: clock, tickMilliseconds: configuration.tickMilliseconds),
             clusterName: configuration.clusterName, nodeID: configuration.nodeID)
@@ -225,6 +235,7 @@ struct RunningParts {
             answeringModel: { [models, store] in models.answering(in: store) }, reranking: reranking,
             options: OperationOptions(
                 clockNanoseconds: { [clusterClock] in clusterClock.wallNanoseconds() },
+                clockSynchronization: clockKeeper,
                 timeToLive: configuration.timeToLive, archivesOnCollect: configuration.archivesOnCollect,
                 door: configuration.doorOptions,
                 removalStepBytes: directory.storage.budget.removalStepBytes, logger: logger),
@@ -254,7 +265,7 @@ struct RunningParts {
 /// The lanes of a real node: the core on an event loop, the others on a thread each.
 private struct Threads {
     let lanes: RaftNode.Lanes
-    /// Notes the runs of peers.
+    /// Writes the runs of peers and the probation of the clock.
     let marks: ThreadLane
     private let threads: [ThreadLane]
 

@@ -4,9 +4,6 @@
 /// has agreed on a time, no single node's clock may move it.
 
 extension ApplyContext {
-    /// What was proposed with a cut-off this far ahead of the agreed time comes from a wrong clock.
-    private static let aheadNanosecondsMax: Int64 = 3_600 * 1_000_000_000
-
     func keepAgreedTime() throws(StoreError) {
         if try row("SELECT 1 FROM clock", [], { _ in true }) == nil {
             try insert(.clock, agreedTime.values)
@@ -20,7 +17,7 @@ extension ApplyContext {
         guard meta.keepsPromises, agreedTime.agreedRound > 0,
             let instant = Timestamp.parse(cutOff)
         else { return true }
-        return Timestamp.difference(instant, logTime) <= Self.aheadNanosecondsMax
+        return Timestamp.difference(instant, logTime) <= AgreedTime.aheadNanosecondsMax
     }
 
     static func readAgreedTime(_ database: Database) throws(StoreError) -> AgreedTime {

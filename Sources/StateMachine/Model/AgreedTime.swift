@@ -8,6 +8,7 @@ public struct AgreedTime: Hashable, Sendable {
     }
     /// Clocks this close agree; more than the way of an answer through the log takes.
     static let toleranceNanoseconds: Int64 = 10 * 1_000_000_000
+    static let aheadNanosecondsMax: Int64 = 3_600 * 1_000_000_000
 
     /// Index of the entry that asked last; 0: nobody asked yet.
     public var round: UInt64 = 0
@@ -22,6 +23,14 @@ public struct AgreedTime: Hashable, Sendable {
 
     /// A majority of the voters answered, and their clocks do not agree. Another answer may still settle it.
     public var isDisputed: Bool { round > agreedRound && answers.count > voters.count / 2 }
+
+    /// No voter has answered the open round, as when all of them distrust their clocks after a long downtime.
+    var isUnanswered: Bool { round > agreedRound && answers.isEmpty }
+
+    /// Whether a command may remove data by this time. One that is further ahead comes from a wrong clock.
+    public func covers(_ instant: Int64) -> Bool {
+        agreedRound == 0 || Timestamp.difference(instant, nanoseconds) <= Self.aheadNanosecondsMax
+    }
 
     mutating func ask(round: UInt64, voters: [UInt64]) {
         self.round = round

@@ -33,10 +33,11 @@ extension ApplyContext {
         return old.tier == .long ? nil : Timestamp.latest(end, usualEnd)
     }
 
-    /// Whether a collection at this time would take it.
+    /// Whether the memory has expired by this time, and so no longer reserves its title.
     func isOver(_ memory: Memory, at: String) throws(StoreError) -> Bool {
-        guard meta.hasRules, let end = memory.expiresAt, !Timestamp.isLater(end, than: at), isBelievable(cutOff: at)
-        else { return false }
+        guard meta.hasRules, let end = memory.expiresAt, !Timestamp.isLater(end, than: at) else { return false }
+        // While no clock is trusted the command's time decides: archiving can be undone, but a merge loses the old text.
+        guard isBelievable(cutOff: at) || (meta.hasIntegrityRules && agreedTime.isUnanswered) else { return false }
         return try !isKeptStandard(memory)
     }
 

@@ -32,12 +32,19 @@ import Testing
         return time
     }
 
+    /// A comparison that `clock` requests, and that ends at once in this time.
+    private static func compare(_ clock: ClusterClock, _ nanoseconds: Int64, round: UInt64) {
+        clock.noteRequest(round: round, began: clock.beginComparison())
+        clock.noteAgreement(agreed(nanoseconds, round: round))
+        clock.endComparison()
+    }
+
     @Test func `a clock that runs ahead after the nodes agreed is corrected, and used again when it is right`() {
         let base = TurnedClock()
         let clock = ClusterClock(base: base, last: nil)
         let start = base.wallNanoseconds()
-        #expect(clock.answer(round: 7) == start)
-        clock.noteAgreement(Self.agreed(start, round: 7))
+        #expect(clock.answer() == start)
+        Self.compare(clock, start, round: 7)
         base.leap(365 * Self.day)
         base.pass(seconds: 6)
         #expect(clock.wallNanoseconds() == start + 6 * Self.second)
@@ -49,13 +56,12 @@ import Testing
     @Test func `a clock that leapt gives no answer until it ran evenly for ten minutes`() {
         let base = TurnedClock()
         let clock = ClusterClock(base: base, last: nil)
-        clock.look()
         base.leap(Self.day)
-        #expect(clock.answer(round: 1) == nil)
+        #expect(clock.answer() == nil)
         base.pass(seconds: 500)
-        #expect(clock.answer(round: 2) == nil)
+        #expect(clock.answer() == nil)
         base.pass(seconds: 101)
-        #expect(clock.answer(round: 3) == base.wallNanoseconds())
+        #expect(clock.answer() == base.wallNanoseconds())
     }
 
     @Test func `after a start behind the time that was agreed on, or long after it, the clock is doubted`() {
@@ -64,7 +70,7 @@ import Testing
         ] {
             let base = TurnedClock()
             let clock = ClusterClock(base: base, last: base.wallNanoseconds() - away)
-            #expect((clock.answer(round: 1) == nil) == isDoubted, "\(away / Self.day) days")
+            #expect((clock.answer() == nil) == isDoubted, "\(away / Self.day) days")
         }
     }
 
@@ -86,14 +92,114 @@ import Testing
         #expect(clock.agreementAgeNanoseconds == nil)
     }
 
-    @Test func `a node that was started again asks for the others' clocks itself, less and less often`() {
-        var schedule = ComparisonSchedule()
-        let second: UInt64 = 1_000_000_000
-        let asked = (1...60 as ClosedRange<UInt64>).filter {
-            schedule.isDue(atNanoseconds: $0 * second, isLeader: false, isNew: true)
+    @Test func `an agreement that arrives late does not set the clock`() {
+        for isRequested in [false, true] {
+            let base = TurnedClock()
+            let clock = ClusterClock(base: base, last: nil)
+            let then = base.wallNanoseconds()
+            if isRequested { clock.noteRequest(round: 7, began: clock.beginComparison()) }
+            base.pass(seconds: 25)
+            // The node finds the round open, answers it, and then catches up with the old agreement.
+            #expect(clock.answer() != nil)
+            clock.noteAgreement(Self.agreed(then, round: 7))
+            #expect(clock.errorNanoseconds == 0 && clock.agreementAgeNanoseconds == nil)
+            #expect(clock.isComparisonDue)
         }
-        #expect(asked == [1, 5, 13, 29])
-        let isDue = schedule.isDue(atNanoseconds: 900 * second, isLeader: false, isNew: false)
-        #expect(!isDue, "the leader does")
+    }
+
+    @Test func `a later round stands in for the requested one, and an earlier one does not`() {
+        let base = TurnedClock()
+        let clock = ClusterClock(base: base, last: nil)
+        clock.noteRequest(round: 7, began: clock.beginComparison())
+        clock.noteAgreement(Self.agreed(base.wallNanoseconds() - 2 * Self.day, round: 6))
+        #expect(clock.errorNanoseconds == 0 && clock.awaitsAgreement)
+        clock.noteAgreement(Self.agreed(base.wallNanoseconds() - Self.day, round: 8))
+        #expect(clock.errorNanoseconds == Self.day && !clock.awaitsAgreement)
+    }
+
+    @Test func `comparisons back off without agreement, and come at once when another node's round differs`() {
+        let base = TurnedClock()
+        let clock = ClusterClock(base: base, last: nil)
+        let requests = (1...60).filter { _ in
+            base.pass(seconds: 1)
+            guard clock.isComparisonDue else { return false }
+            _ = clock.beginComparison()
+            return true
+        }
+        #expect(requests == [1, 5, 13, 29])
+        Self.compare(clock, base.wallNanoseconds(), round: 7)
+        base.pass(seconds: 299)
+        clock.noteAgreement(Self.agreed(base.wallNanoseconds(), round: 8))
+        #expect(!clock.isComparisonDue)
+        clock.noteAgreement(Self.agreed(base.wallNanoseconds() + Self.day, round: 9))
+        #expect(clock.isComparisonDue && clock.errorNanoseconds == 0)
+    }
+
+    @Test func `the end of a probation is followed by a comparison`() {
+        let base = TurnedClock()
+        let clock = ClusterClock(base: base, last: base.wallNanoseconds() - 9 * Self.day)
+        base.pass(seconds: 599)
+        _ = clock.beginComparison()
+        base.pass(seconds: 1)
+        #expect(clock.isComparisonDue && clock.answer() != nil)
+    }
+
+    @Test func `writes wait for a comparison only after a long downtime, a suspend or a jump`() {
+        let base = TurnedClock()
+        #expect(!ClusterClock(base: base, last: nil).isOutdated)
+        #expect(!ClusterClock(base: base, last: base.wallNanoseconds() - 60 * Self.second).isOutdated)
+        #expect(ClusterClock(base: base, last: base.wallNanoseconds() + 60 * Self.second).isOutdated)
+        let clock = ClusterClock(base: base, last: base.wallNanoseconds() - Self.day)
+        for disturb in [{}, { base.pass(seconds: 3_600) }, { base.leap(-Self.day) }] as [() -> Void] {
+            disturb()
+            #expect(clock.isOutdated)
+            clock.endComparison()
+            #expect(!clock.isOutdated)
+        }
+    }
+
+    @Test(arguments: [9 * day, -3 * day]) func `a probation continues across short runs`(away: Int64) {
+        let base = TurnedClock()
+        let last = base.wallNanoseconds() - away
+        var saved: ClockProbation?
+        let trusted = (0..<4).map { _ in
+            let clock = ClusterClock(base: base, last: last, probation: saved)
+            saved = clock.probation(agreed: last)
+            defer { base.pass(seconds: 200) }
+            return clock.answer() != nil && clock.errorNanoseconds == 0
+        }
+        #expect(trusted == [false, false, false, true])
+    }
+
+    @Test func `a clock that jumps between two runs does not shorten the probation`() {
+        let (wall, full) = (100 * Self.day, UInt64(ClockProbation.nanoseconds))
+        let saved = ClockProbation(agreed: 0, wall: wall, remainingNanoseconds: full / 2)
+        #expect(ClockProbation.remaining(atStart: wall + 365 * Self.day, agreed: 0, saved: saved) == full / 2)
+        #expect(ClockProbation.remaining(atStart: wall - Self.day, agreed: 0, saved: saved) == full)
+        #expect(ClockProbation.remaining(atStart: wall + Self.day, agreed: Self.day, saved: saved) == full)
+        #expect(ClockProbation.remaining(atStart: Self.day, agreed: 0, saved: saved) == 0)
+    }
+
+    @Test(arguments: [day, -day]) func `a TTL starts at the later clock until a majority has ruled on a jump`(
+        jump: Int64
+    ) {
+        let base = TurnedClock()
+        let clock = ClusterClock(base: base, last: nil)
+        let start = base.wallNanoseconds()
+        Self.compare(clock, start, round: 7)
+        base.leap(jump)
+        #expect(clock.isOutdated)
+        #expect(clock.wallNanoseconds() == start && clock.ttlStartNanoseconds() == start + max(0, jump))
+        Self.compare(clock, start, round: 8)
+        #expect(clock.ttlStartNanoseconds() == start)
+    }
+
+    @Test func `the time of an earlier run is settled after ten minutes`() {
+        let base = TurnedClock()
+        let last = base.wallNanoseconds() - 60 * Self.second
+        let clock = ClusterClock(base: base, last: last)
+        #expect(clock.settledNanoseconds == nil)
+        base.pass(seconds: 540)
+        #expect(clock.settledNanoseconds == last)
     }
 }

@@ -1,0 +1,49 @@
+import Raft
+
+/// The time for which a node distrusts its wall clock, saved in the file `clock-probation`.
+///
+/// A personal node often runs for less than one probation, so the wait has to continue across restarts.
+struct ClockProbation: Equatable, Sendable {
+    static let nanoseconds: Int64 = 600 * 1_000_000_000
+    /// A longer downtime may as well be a wrong clock.
+    private static let downtimeNanosecondsMax: Int64 = 7 * 86_400 * 1_000_000_000
+    private static let fileName = "clock-probation"
+
+    /// The store's agreed time. A newer agreement makes this record obsolete.
+    var agreed: Int64
+    /// The wall clock when `remainingNanoseconds` were left.
+    var wall: Int64
+    var remainingNanoseconds: UInt64
+
+    /// The length of the probation of a node that starts with this wall clock; 0 if the clock is plausible.
+    static func remaining(atStart wall: Int64, agreed: Int64, saved: ClockProbation?) -> UInt64 {
+        guard !follows(wall, agreed) else { return 0 }
+        guard let saved, saved.agreed == agreed else { return UInt64(nanoseconds) }
+        let remaining = min(saved.remainingNanoseconds, UInt64(nanoseconds))
+        // After another long downtime only the time that the node ran counts. A clock that went back starts over.
+        guard follows(wall, saved.wall) else { return wall > saved.wall ? remaining : UInt64(nanoseconds) }
+        return remaining - min(remaining, UInt64(clamping: wall.subtractingSaturated(saved.wall)))
+    }
+
+    /// Whether `wall` is a plausible reading of a clock that showed `earlier` before.
+    private static func follows(_ wall: Int64, _ earlier: Int64) -> Bool {
+        ClusterClock.areClose(wall, earlier)
+            || (0...downtimeNanosecondsMax).contains(wall.subtractingSaturated(earlier))
+    }
+
+    /// A file that cannot be read counts as missing, which only makes the probation start over.
+    static func read(from disk: any Disk) -> ClockProbation? {
+        do {
+            guard let words = try MarkFile.read(fileName, disk: disk), words.count == 3 else { return nil }
+            return ClockProbation(
+                agreed: Int64(bitPattern: words[0]), wall: Int64(bitPattern: words[1]), remainingNanoseconds: words[2])
+        } catch {
+            return nil
+        }
+    }
+
+    func write(to disk: any Disk) throws(DiskError) {
+        let words = [UInt64(bitPattern: agreed), UInt64(bitPattern: wall), remainingNanoseconds]
+        try MarkFile.write(Self.fileName, words, disk: disk)
+    }
+}
