@@ -140,7 +140,7 @@ let package = Package(
             name: "Server",
             dependencies: [
                 "API", "Federation", "HTTP", "Operations", "Webhooks", "Raft", "RaftTCP", "StoreMachine", "Embedding",
-                "Descriptor", "TLS", "WebConsole", nioCore, nioPosix, logging,
+                "Descriptor", "JSON", "TLS", "WebConsole", nioCore, nioPosix, logging,
             ]),
         // What `mneme measure`, `load`, `drill` and `demo` run. No node uses any of it.
         .target(name: "Measurements", dependencies: ["StateMachine", "RaftCore"]),

@@ -73,7 +73,7 @@ public final class BackupDownload: Sendable {
             guard failures.contains(where: { $0?.isPassing == true }) else { break }
             try await Task.sleep(for: .milliseconds(2 * Self.pollMilliseconds))
         } while ContinuousClock.now < deadline
-        let lines = zip(client.endpoints, failures).map { "\n  \($0): \($1?.reason ?? "")" }
+        let lines = zip(client.endpoints, failures).map { "\n  \($0): \($1?.reason.escapedLine ?? "")" }
         throw ToolError("no backup was made:" + lines.joined())
     }
 

@@ -2,6 +2,7 @@
 ///
 /// The error describes the whole call, across all nodes tried. If a write may have taken effect, the error must say so,
 /// because the caller then cannot safely repeat it.
+import JSON
 
 /// What one endpoint said or did, for the error that lists them all.
 public struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
@@ -14,7 +15,7 @@ public struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
         self.reason = reason
         self.isConnectFailure = isConnectFailure
     }
-    public var description: String { "\(endpoint): \(reason)" }
+    public var description: String { "\(endpoint): \(reason.escapedLine)" }
 }
 
 /// A call through `MemoryClient`.
@@ -39,8 +40,8 @@ public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
         case .changeUnknown(let failure):
             "\(failure)\nThe change may or may not have taken effect, and still can; "
                 + "look at 'mneme cluster members' before you repeat it."
-        case .refused(_, _, let message): message
-        case .unexpectedAnswer(let endpoint, let reason): "\(endpoint) answered out of contract: \(reason)"
+        case .refused(_, _, let message): message.escapedLine
+        case .unexpectedAnswer(let endpoint, let reason): "\(endpoint) answered out of contract: \(reason.escapedLine)"
         case .invalidRequest(let reason): reason
         case .cancelled: "cancelled"
         }

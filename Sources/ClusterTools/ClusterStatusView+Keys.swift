@@ -12,7 +12,7 @@ extension ClusterStatusView {
             guard let keys = report.document["keys"] else { continue }
             if keys["mode"]?.stringValue == "optional" { isOptional = true }
             if let warning = keys["warning"]?.stringValue {
-                warnings += "\nWARNING: node \(report.nodeID) is open: \(warning)"
+                warnings += "\nWARNING: node \(report.nodeID) is open: \(warning.escapedLine)"
             }
             for caller in keys["without_key"]?.arrayValue ?? [] {
                 func text(_ name: String) -> String { caller[name]?.stringValue ?? "-" }

@@ -15,7 +15,7 @@ extension ClusterStatusView {
         } else if let current {
             lines.insert("model: \(current)", at: 0)
         }
-        return lines.isEmpty ? "" : "\n\n" + lines.joined(separator: "\n")
+        return lines.isEmpty ? "" : "\n\n" + lines.map(\.escapedLine).joined(separator: "\n")
     }
 }
 

@@ -60,7 +60,7 @@ public struct ClusterStatusView: Sendable {
             }
             table.add(["node \(report.nodeID)"] + cells + [size(storage?["free_bytes"])])
             for problem in storage?["problems"]?.arrayValue ?? [] {
-                warnings += "\nWARNING: node \(report.nodeID): \(problem.stringValue ?? "")"
+                warnings += "\nWARNING: node \(report.nodeID): \(problem.stringValue?.escapedLine ?? "")"
             }
         }
         return reports.isEmpty ? "" : "\n\n" + table.text + warnings
@@ -75,7 +75,7 @@ public struct ClusterStatusView: Sendable {
         let others = newest.peers.filter { peer in !reports.contains { $0.nodeID == peer.id } }
         guard !others.isEmpty else { return "" }
         let names = others.map { "node \($0.id) (\($0.role.isEmpty ? "member" : $0.role), raft \($0.address))" }
-        return "\nother members: " + names.joined(separator: ", ")
+        return "\nother members: " + names.joined(separator: ", ").escapedLine
     }
 
     /// Stores of v0.6.3 beside the cluster, as its leader sees them, or else whoever answers.
@@ -108,7 +108,7 @@ public struct ClusterStatusView: Sendable {
             names.append(name)
         }
         guard names.count > 1 else { return "" }
-        return "\nWARNING: these endpoints belong to different clusters: \(names.joined(separator: ", "))"
+        return "\nWARNING: these endpoints belong to different clusters: \(names.joined(separator: ", ").escapedLine)"
     }
 
     public var json: JSONValue {

@@ -47,7 +47,7 @@ public struct ClusterUp: Sendable {
             console.line("all nodes stopped; the data stays in \(options.directory)")
             return 0
         }
-        Console.error("Error: \(failure ?? "all nodes ended")")
+        Console.error(block: "Error: \(failure ?? "all nodes ended")")
         return 1
     }
 

@@ -1,9 +1,12 @@
 /// Lines for the person at the terminal.
 ///
 /// Lines can carry a time and can be overwritten. Escape codes go only to a terminal, so redirected output stays plain.
+/// All output of the commands passes here and has its control characters escaped, because it may quote a store, a node or a
+/// file. In a block the line feeds stay, so its builder escapes the fields that it quotes with `escapedLine`.
 import Client
 import Descriptor
 import Foundation
+import JSON
 import Synchronization
 
 public final class Console: Sendable {
@@ -16,7 +19,7 @@ public final class Console: Sendable {
     /// A whole line.
     public func line(_ text: String = "") {
         hasOpenLine.withLock { isOpen in
-            Console.write((isOpen ? "\r\u{1b}[K" : "") + text + "\n")
+            Console.write(styled: (isOpen ? "\r\u{1b}[K" : "") + text.escapedBlock + "\n")
             isOpen = false
         }
     }
@@ -30,19 +33,27 @@ public final class Console: Sendable {
     public func progress(_ text: String) {
         guard isTerminal else { return }
         hasOpenLine.withLock { isOpen in
-            Console.write("\r\u{1b}[K" + text)
+            Console.write(styled: "\r\u{1b}[K" + text.escapedLine)
             isOpen = true
         }
     }
 
-    public static func error(_ text: String) {
+    /// Writes one line to standard error.
+    public static func error(_ text: String) { error(block: text.escapedLine) }
+
+    /// Writes a text that may have several lines, such as the description of an error, to standard error.
+    public static func error(block text: String) {
         // There is nowhere left to report that this failed.
-        _ = Descriptor.write(Array("\(text)\n".utf8), to: STDERR_FILENO)
+        _ = Descriptor.write(Array("\(text.escapedBlock)\n".utf8), to: STDERR_FILENO)
     }
 
-    /// Writes to standard output at once. After a failure the command goes on, but nothing more is written, so that the
-    /// output has no hole in the middle.
-    public static func write(_ text: String) {
+    /// Writes a block to standard output, without adding a line feed.
+    public static func write(_ text: String) { write(styled: text.escapedBlock) }
+
+    /// Writes text with escape codes of its own to standard output. The caller has escaped everything that it quotes.
+    ///
+    /// After a failure the command goes on, but nothing more is written, so that the output has no hole in the middle.
+    public static func write(styled text: String) {
         guard outputFailure == nil, let code = Descriptor.write(Array(text.utf8), to: STDOUT_FILENO) else { return }
         failure.withLock { $0 = code }
     }

@@ -1,6 +1,7 @@
 /// Columns that line up.
 ///
-/// A column is as wide as its widest cell, so nothing is wrapped or cut.
+/// A column is as wide as its widest cell, so nothing is wrapped or cut. Cells are escaped, so a row is one line.
+import JSON
 
 public struct TextTable: Sendable {
     public enum Alignment: Sendable { case left, right }
@@ -13,7 +14,7 @@ public struct TextTable: Sendable {
     /// - Precondition: one cell per column.
     public mutating func add(_ cells: [String]) {
         precondition(cells.count == columns.count, "a row needs one cell per column")
-        rows.append(cells)
+        rows.append(cells.map(\.escapedLine))
     }
 
     public var text: String {

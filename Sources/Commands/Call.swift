@@ -111,15 +111,30 @@ struct Call: Sendable {
 
     var wantsJSON: Bool { flag("json") }
 
-    func print(_ text: String) { Console.write(text + "\n") }
+    /// Prints one line.
+    func print(_ text: String) { print(block: text.escapedLine) }
+    func print(lines: [String]) { print(block: lines.map(\.escapedLine).joined(separator: "\n")) }
+    /// Prints a text whose line feeds are its own, such as a table or indented JSON.
+    func print(block text: String) { Console.write(text + "\n") }
+    /// Prints a text with colours, in which everything quoted is escaped already.
+    func print(styled text: String) { Console.write(styled: text + "\n") }
 
     func answer(_ json: JSONValue, or text: @autoclosure () -> String) { print(wantsJSON ? json.text : text()) }
+    func answer(_ json: JSONValue, lines: @autoclosure () -> [String]) {
+        print(lines: wantsJSON ? [json.text] : lines())
+    }
+    func answer(_ json: JSONValue, block: @autoclosure () -> String) { print(block: wantsJSON ? json.text : block()) }
+    func answer(_ json: JSONValue, styled: @autoclosure () -> String) {
+        if wantsJSON { print(json.text) } else { print(styled: styled()) }
+    }
 
     /// A table, if a person looks at `mneme`. Scripts, and everybody who calls `ai-memory`, get nil.
     /// - Parameter whole: see `Terminal.table`.
     func table(_ rows: [JSONValue], _ fields: KeyValuePairs<String, String>, whole: [String] = []) -> String? {
         guard !surroundings.isCalledByFormerName, let columns = Terminal.columns, !rows.isEmpty else { return nil }
-        let cells = rows.map { row in fields.map { row[$0.value]?.stringValue ?? row[$0.value]?.text ?? "" } }
+        let cells = rows.map { row in
+            fields.map { row[$0.value]?.stringValue?.escapedLine ?? row[$0.value]?.text ?? "" }
+        }
         return Terminal.table(fields.map(\.key), cells, whole: whole, columns: columns)
     }
 }

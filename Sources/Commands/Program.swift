@@ -72,8 +72,10 @@ public enum Program {
         Subcommand(
             "completions", "Print the script with which a shell completes commands",
             [.argument("shell", .choice(CompletionScript.allCases.map(\.rawValue)), help: "The shell")]
-        ) { call in call.print(CompletionScript(rawValue: call.text("shell"))?.text(for: former) ?? "") },
-        Subcommand("man", "Print the manual page") { $0.print(HelpText.manual(of: former, version: formerVersion)) },
+        ) { call in call.print(block: CompletionScript(rawValue: call.text("shell"))?.text(for: former) ?? "") },
+        Subcommand("man", "Print the manual page") {
+            $0.print(block: HelpText.manual(of: former, version: formerVersion))
+        },
     ]
 
     static let former = Subcommand(

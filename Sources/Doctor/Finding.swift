@@ -85,8 +85,5 @@ public struct Diagnosis: Sendable {
     }
 
     /// Texts quote files and servers, which must not be able to forge a line or steer the terminal.
-    private static func printable(_ text: String) -> String {
-        String(
-            String.UnicodeScalarView(text.unicodeScalars.map { $0.properties.generalCategory == .control ? " " : $0 }))
-    }
+    private static func printable(_ text: String) -> String { text.replacing("\n", with: " ").escapedLine }
 }

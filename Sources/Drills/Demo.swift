@@ -37,7 +37,7 @@ public struct Demo: Sendable {
             (directory, layout) = try Demo.prepare(prefix: "mneme-demo")
             cluster = LocalCluster(layout: layout, executable: executable, embeds: false)
         } catch {
-            Console.error("Error: \(error)")
+            Console.error(block: "Error: \(error)")
             return 1
         }
         // On Ctrl-C nothing here is worth saving: the nodes die at once, whatever waits for them fails and cleans up.
@@ -52,7 +52,7 @@ public struct Demo: Sendable {
         }
         guard let failure else { return 0 }
         console.line()
-        Console.error("DEMO FAILED\n\(failure)")
+        Console.error(block: "DEMO FAILED\n\(failure)")
         if !options.keepsDirectory { Console.error("Run it with --keep to look at the nodes' logs afterwards.") }
         return 1
     }
@@ -77,7 +77,7 @@ public struct Demo: Sendable {
         do throws(ToolError) {
             try directory.remove()
         } catch {
-            Console.error("warning: \(error)")
+            Console.error(block: "warning: \(error)")
         }
     }
 

@@ -42,7 +42,7 @@ public struct KillLeaderDrill: Sendable {
             (directory, layout) = try Demo.prepare(prefix: "mneme-drill")
             cluster = LocalCluster(layout: layout, executable: executable, embeds: false)
         } catch {
-            Console.error("Error: \(error)")
+            Console.error(block: "Error: \(error)")
             return 1
         }
         let (outcome, signal) = await SignalTrap.run(onSignal: { _ in cluster.signalAll(SignalNumber.kill) }) {
@@ -59,7 +59,7 @@ public struct KillLeaderDrill: Sendable {
         } else {
             console.line("\n" + outcome.report.summary)
         }
-        if let failure = outcome.failure { Console.error("Error: \(failure)") }
+        if let failure = outcome.failure { Console.error(block: "Error: \(failure)") }
         return outcome.failure == nil && outcome.report.passed ? 0 : 1
     }
 
@@ -84,7 +84,7 @@ public struct KillLeaderDrill: Sendable {
                 outcome.report.acknowledged = everything.count
                 outcome.report.repetitions.append(repetition)
                 if !options.printsJSON { console.line(DrillReport.line(repetition)) }
-                for violation in repetition.violations.prefix(20) { Console.error("  \(violation)") }
+                for violation in repetition.violations.prefix(20) { Console.error(block: "  \(violation)") }
             }
             let last = await ClusterVerifier(cluster.endpoints).verify(
                 acknowledged: everything, unacknowledgedTitles: unknownTitles)

@@ -23,7 +23,7 @@ package struct FormerImport {
     func outcome() async -> Outcome {
         do { return try await run() } catch {
             let failure = "\(path) was not imported, and is tried again at the next start: \(error)"
-            Console.error("mneme: \(failure)")
+            Console.error(block: "mneme: \(failure)")
             return .failed(failure)
         }
     }

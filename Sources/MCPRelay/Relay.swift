@@ -47,7 +47,7 @@ public actor Relay {
         let keeper = NodeLink(destination, options: options, offer: offer)
         let greeting = Task {
             do { _ = try await keeper.ask("ping", [:]) } catch {
-                if !Task.isCancelled { Console.error("mneme: \(error)") }
+                if !Task.isCancelled { Console.error(block: "mneme: \(error)") }
             }
         }
         let backlog = Backlog()

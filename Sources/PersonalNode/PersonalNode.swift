@@ -95,7 +95,7 @@ public struct PersonalNode: Sendable {
 
     private func start(_ newer: String?, holding lock: Int32) throws(ToolError) -> ChildProcess {
         // On a full disk the memories can still be read.
-        do { try directory.note(build) } catch { Console.error("mneme: \(error)") }
+        do { try directory.note(build) } catch { Console.error(block: "mneme: \(error)") }
         directory.rotateLog()
         // An agent can outlive the file that it was started from.
         let own = access(build.executable, X_OK) == 0 ? build.executable : "/proc/self/exe"

@@ -40,7 +40,7 @@ struct AuditCommand: AsyncParsableCommand {
         let columns = ["index", "at", "agent_id", "key", "address", "kind", "detail", "id", "other"]
         var table = TextTable(columns.map { ($0.uppercased(), .left) })
         for change in page["changes"]?.arrayValue ?? [] { table.add(columns.map(change.cell)) }
-        print(table.text)
+        print(block: table.text)
         if let next = page["next"]?.stringValue {
             Console.error("there is more: --before \(next)")
         } else if let index = page["forgotten_through_index"]?.integerValue, index > 0 {

@@ -89,7 +89,7 @@ struct BackupCommand: ParsableCommand {
             let scratch = try TemporaryDirectory(prefix: "mneme-verify")
             let progress = ProgressLine()
             let remove: @Sendable () -> Void = {
-                do { try scratch.remove() } catch { Console.error("warning: \(error)") }
+                do { try scratch.remove() } catch { Console.error(block: "warning: \(error)") }
             }
             defer { remove() }
             let manifest: BackupManifest

@@ -4,6 +4,7 @@
 import ArgumentParser
 import Client
 import ClusterTools
+import JSON
 
 struct ClusterCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -86,7 +87,7 @@ struct ClusterStatusCommand: AsyncParsableCommand {
             } else {
                 // Home and clear below: the table stays in place instead of flickering.
                 let prefix = watch && SystemText.isTerminal(1) ? "\u{1b}[H\u{1b}[J" : ""
-                Console.write(prefix + view.table + "\n")
+                Console.write(styled: prefix + view.table.escapedBlock + "\n")
             }
             guard watch, Console.outputFailure == nil else {
                 if !view.hasLeader { throw ExitCode(ExitStatus.failure) }

@@ -29,7 +29,7 @@ struct ClusterVerifyCommand: AsyncParsableCommand {
         do {
             report = try await DigestComparison(try client.parsedEndpoints()).run(content: content)
         } catch let error as ToolError {
-            Console.error("Error: \(error)")
+            Console.error(block: "Error: \(error)")
             throw ExitCode(ExitStatus.failure)
         }
         if client.json {
@@ -43,9 +43,9 @@ struct ClusterVerifyCommand: AsyncParsableCommand {
             Console.write(body.text + "\n")
         } else {
             for node in report.digests {
-                Console.write("\(node.endpoint)  index \(report.index ?? 0)  \(node.digest)\n")
+                print("\(node.endpoint)  index \(report.index ?? 0)  \(node.digest)")
             }
-            for difference in report.differences { Console.write(difference + "\n") }
+            for difference in report.differences { print(difference) }
             let tables = report.tablesCompared > 0 ? ", \(report.tablesCompared) tables row by row" : ""
             Console.write(report.isEqual ? "all nodes hold the same\(tables)\n" : "DIFFERENT\n")
         }

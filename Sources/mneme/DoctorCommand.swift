@@ -54,7 +54,11 @@ struct DoctorCommand: AsyncParsableCommand {
         let diagnosis = await examination.run()
         progress.finish()
         let usesColor = SystemText.isTerminal(1) && ProcessInfo.processInfo.environment["NO_COLOR", default: ""].isEmpty
-        print(client.json ? diagnosis.document.text : diagnosis.text(usesColor: usesColor))
+        if client.json {
+            print(diagnosis.document.text)
+        } else {
+            Console.write(styled: diagnosis.text(usesColor: usesColor) + "\n")
+        }
         if diagnosis.count(.problem) > 0 || (strict && diagnosis.count(.warning) > 0) {
             throw ExitCode(ExitStatus.failure)
         }

@@ -45,7 +45,7 @@ struct ImportSubcommand: AsyncParsableCommand {
                 progress.show(table, done: sent, of: total, .rows)
             }
         } catch let error as ToolError {
-            Console.error("Error: \(error)")
+            Console.error(block: "Error: \(error)")
             throw ExitCode(ExitStatus.failure)
         }
         for warning in report.warnings { Console.error("warning: \(warning)") }
@@ -62,7 +62,7 @@ struct ImportSubcommand: AsyncParsableCommand {
                     "created \(counts.created), replaced \(counts.replaced), unchanged \(counts.unchanged), "
                         + "skipped \(counts.skipped)\n")
             }
-            if !report.leftOut.isEmpty { Console.write("not taken over: \(report.leftOut.joined(separator: ", "))\n") }
+            if !report.leftOut.isEmpty { print("not taken over: \(report.leftOut.joined(separator: ", "))") }
         }
         if !report.errors.isEmpty { throw ExitCode(ExitStatus.failure) }
     }

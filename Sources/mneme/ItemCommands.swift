@@ -30,9 +30,9 @@ struct GetCommand: AsyncParsableCommand {
             Output.json(document.text)
             return
         }
-        print(FieldOrderJSON.text(found.memory))
+        print(block: FieldOrderJSON.text(found.memory))
         guard !found.links.isEmpty else { return }
-        print("\nlinks:")
+        print(block: "\nlinks:")
         for link in found.links { print("  \(link.sourceID) --[\(link.relation)]--> \(link.targetID)") }
     }
 }

@@ -110,9 +110,10 @@ struct KeysCommand: AsyncParsableCommand {
         func run() async throws {
             let answer = try await client.client().document("GET", KeysCommand.path)
             print(
-                client.json
+                block: client.json
                     ? answer.text
-                    : KeysCommand.table(answer["keys"]?.arrayValue ?? []) + "\nmode: \(answer.cell("mode"))")
+                    : KeysCommand.table(answer["keys"]?.arrayValue ?? []) + "\nmode: \(answer.cell("mode").escapedLine)"
+            )
         }
     }
 
@@ -138,7 +139,7 @@ struct KeysCommand: AsyncParsableCommand {
         func run() async throws {
             let answer = try await client.client().document("GET", "/api/v2/whoami")
             print(
-                client.json
+                block: client.json
                     ? answer.text
                     : answer["id"]?.stringValue == nil
                         ? "you are served without a key of your own" : KeysCommand.table([answer]))

@@ -37,7 +37,7 @@ struct LogSubcommand: ParsableCommand {
                     encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
                     print(String(decoding: try encoder.encode(report), as: UTF8.self))
                 } else {
-                    print(report.text)
+                    print(block: report.text)
                 }
             } catch {
                 throw ServeFailure(message: "\(error)")

@@ -31,7 +31,7 @@ struct MeasureCommand: AsyncParsableCommand {
                 let rows = try await measurement.run { console.progress($0) }
                 console.line(SurfaceMeasurement.table(rows, memories: memories))
             } catch let error as ToolError {
-                Console.error("Error: \(error)")
+                Console.error(block: "Error: \(error)")
                 throw ExitCode(ExitStatus.failure)
             }
         }

@@ -39,7 +39,7 @@ struct MembersCommand: AsyncParsableCommand {
 
     func run() async throws {
         let cluster = try await client.client().members(fromLeader: true)
-        if client.json { Output.json(cluster.document.text) } else { print(MembershipText.table(cluster)) }
+        if client.json { Output.json(cluster.document.text) } else { print(block: MembershipText.table(cluster)) }
     }
 }
 

@@ -45,7 +45,7 @@ struct Mneme: AsyncParsableCommand {
         }
         let arguments = ArgumentOrder.globalsBehindCommand(words)
         guard !arguments.isEmpty else {
-            Console.error(helpMessage())
+            Console.error(block: helpMessage())
             Foundation.exit(ExitStatus.usage)
         }
         if let word = arguments.first, !word.hasPrefix("-"), word != "help",
@@ -73,7 +73,7 @@ struct Mneme: AsyncParsableCommand {
         if code == .validationFailure { ProcessLife.end(ExitStatus.usage, saying: fullMessage(for: error)) }
         guard code.isSuccess else { ProcessLife.end(code.rawValue, saying: fullMessage(for: error)) }
         // Help and version come as errors too.
-        print(fullMessage(for: error))
+        print(block: fullMessage(for: error))
         ProcessLife.end(ExitStatus.success)
     }
 }

@@ -108,7 +108,7 @@ struct ModelCommand: AsyncParsableCommand {
                     "folder": .string(folder), "files": .array(files),
                 ])
             }
-            if json { Output.json((["models": .array(documents)] as JSONValue).text) } else { print(table.text) }
+            if json { Output.json((["models": .array(documents)] as JSONValue).text) } else { print(block: table.text) }
         }
     }
 }

@@ -2,6 +2,7 @@
 import ClusterTools
 import Commands
 import Foundation
+import JSON
 import Server
 
 enum ProcessLife {
@@ -32,7 +33,7 @@ enum ProcessLife {
             DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(lastWordsSeconds)) { _exit(code) }
             NodeOutput.drain()
         }
-        if !message.isEmpty { Console.error(message) }
+        if !message.isEmpty { Console.error(block: message) }
         guard let failure = Console.outputFailure else { exit(code) }
         // A reader such as `head` left on purpose and needs no message.
         if failure != EPIPE {
@@ -44,5 +45,8 @@ enum ProcessLife {
     }
 }
 
-/// Takes the place of `Swift.print` in all commands, because that one drops errors.
-func print(_ text: String = "") { Console.write(text + "\n") }
+/// Prints one line. It takes the place of `Swift.print` in all commands, which drops errors and escapes nothing.
+func print(_ text: String = "") { print(block: text.escapedLine) }
+
+/// Prints a text whose line feeds are its own, such as a table.
+func print(block text: String) { Console.write(text + "\n") }

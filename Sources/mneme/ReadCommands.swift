@@ -44,7 +44,7 @@ struct SearchCommand: AsyncParsableCommand {
             return
         }
         for memory in page.memories { print(Output.memoryText.line(memory)) }
-        print("\n\(page.memories.count) result(s)")
+        print(block: "\n\(page.memories.count) result(s)")
     }
 }
 
@@ -97,7 +97,7 @@ struct RecallCommand: AsyncParsableCommand {
             return
         }
         for memory in page.memories {
-            print(Output.memoryText.recallLines(memory))
+            Console.write(styled: Output.memoryText.recallLines(memory) + "\n")
             if let parts = memory.fields["explain"] { print("  " + parts.text) }
             print()
         }
@@ -139,7 +139,7 @@ struct ListCommand: AsyncParsableCommand {
             return
         }
         for memory in page.memories { print(Output.memoryText.line(memory)) }
-        print("\n\(page.memories.count) memory(ies)")
+        print(block: "\n\(page.memories.count) memory(ies)")
     }
 }
 

@@ -75,7 +75,7 @@ struct RecoverCommand: AsyncParsableCommand {
         do {
             return try ServeConfiguration.founding(of: flags)
         } catch {
-            Console.error("warning: \(error)")
+            Console.error(block: "warning: \(error)")
             return nil
         }
     }

@@ -56,7 +56,7 @@ struct SignersCommand: AsyncParsableCommand {
             let columns = ["name", "revoked", "public_key"]
             var table = TextTable(columns.map { ($0.uppercased(), .left) })
             for signer in answer["signers"]?.arrayValue ?? [] { table.add(columns.map(signer.cell)) }
-            print(client.json ? answer.text : table.text)
+            print(block: client.json ? answer.text : table.text)
         }
     }
 

@@ -106,7 +106,7 @@ struct StoreSubcommand: AsyncParsableCommand {
             if let stored = try await cluster.memory(id: receipt.id) { fields = stored.memory.fields }
         } catch {
             // The store is acknowledged; only the stamps of the row are unknown here.
-            Console.error("warning: stored, but the row could not be read back: \(error)")
+            Console.error(block: "warning: stored, but the row could not be read back: \(error)")
         }
         fields["id"] = .string(receipt.id)
         fields["tier"] = .string(receipt.tier)

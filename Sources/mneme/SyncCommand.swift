@@ -41,7 +41,7 @@ struct SyncCommand: AsyncParsableCommand {
             Console.write((client.json ? report.json.text : report.text) + "\n")
             for row in report.refused { Console.error("left out: \(row)") }
         } catch let error as ToolError {
-            Console.error("Error: \(error)")
+            Console.error(block: "Error: \(error)")
             throw ExitCode(ExitStatus.failure)
         }
     }

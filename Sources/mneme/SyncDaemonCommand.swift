@@ -55,7 +55,7 @@ struct SyncDaemonCommand: AsyncParsableCommand {
             let daemon = try SyncDaemon(try options()) { Console.error("mneme sync-daemon: \($0)") }
             _ = await SignalTrap.run { await daemon.run() }
         } catch let error as ToolError {
-            Console.error("Error: \(error)")
+            Console.error(block: "Error: \(error)")
             throw ExitCode(ExitStatus.failure)
         }
     }

@@ -78,6 +78,6 @@ struct DoctorChecksTests {
         let lines = diagnosis.text(usesColor: false).split(separator: "\n").map {
             $0.split(separator: " ").joined(separator: " ")
         }
-        #expect(lines == ["cluster a b", "problem node x [2Jy", "-> do it", "1 problem"])
+        #expect(lines == ["cluster a b", #"problem node x\u001b[2Jy"#, #"-> do\rit"#, "1 problem"])
     }
 }

@@ -108,3 +108,35 @@ test_as_mneme() {
     is $'NAMESPACE                       MEMORIES\nlonglonglonglonglonglonglongl…         1' on_terminal 'mneme namespaces'
     has $'\e\\[93mmid\e\\[0m' on_terminal 'ai-memory recall New'
 }
+
+# escaped COMMAND…: it prints something escaped, no control character, and no line that begins with the forged row.
+escaped() {
+    "$@" > "$HOME/out" 2>&1 || true
+    grep -qF '\u' "$HOME/out" && ! LC_ALL=C grep -qP '[\x00-\x1f\x7f]|\xc2[\x80-\x9f]|\xe2\x80[\xa8-\xae]|^\s*FORGED' "$HOME/out" && return
+    echo "$*" | cat -v - "$HOME/out" >&2
+    return 1
+}
+
+test_control_characters() {
+    local text=$'real\xe2\x80\xae\nFORGED' id name
+    serve ai-memory.db
+    export MNEME_ENDPOINTS=$url
+    jq -n --arg text "$text" '{title: $text, content: $text, namespace: "n\u202e\nFORGED", metadata: {note: "\u009b\u007f\u2028"}}' > row.json
+    id=$(api memories -d @row.json | jq -r .id)
+    api memories -d '{"title":"agent:x","content":"c","namespace":"_agents","metadata":{"agent_type":"\u001b]0;x\u0007\u001b[2J\nFORGED"}}'
+    for name in mneme ai-memory; do
+        for words in list "search real" "recall real" "get $id" namespaces stats agents export; do
+            escaped $name $words
+            escaped $name $words --json
+        done
+        $name get "$id" --json | jq -e --slurpfile row row.json '.memory | .title == $row[0].title and .metadata.note == $row[0].metadata.note'
+        escaped $name search "$text missing"
+    done
+    printf 'list\nrecall real\nnamespaces\n' | escaped ai-memory shell
+    escaped mneme update "$id" -p 3
+    mneme export | jq '.memories[] |= (.id += "\u001b\nFORGED" | .priority = 99)' > bad.json
+    escaped mneme import bad.json
+    mneme forget --pattern real
+    escaped mneme archive list
+    escaped mneme archive stats
+}

@@ -2,6 +2,7 @@
 ///
 /// A change that is still under way must not be described as done.
 import Client
+import JSON
 
 public enum MembershipText {
     public static func table(_ cluster: ClusterMembers) -> String {
@@ -20,7 +21,7 @@ public enum MembershipText {
         var lines = ["cluster \(cluster.clusterID), term \(cluster.term), as node \(cluster.nodeID) knows it"]
         if let identity = cluster.identity { lines[0] += "; identity \(identity)" }
         if cluster.isJoint { lines.append("a change of voters is under way") }
-        return lines.joined(separator: "\n") + "\n" + table.text
+        return lines.map(\.escapedLine).joined(separator: "\n") + "\n" + table.text
     }
 
     private static func role(_ member: ClusterMember, _ cluster: ClusterMembers) -> String {

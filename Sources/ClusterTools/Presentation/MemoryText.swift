@@ -19,8 +19,8 @@ public struct MemoryText: Sendable {
 
     /// One line of `list` and `search`.
     public func line(_ memory: MemoryRecord) -> String {
-        "[\(memory.tier)/\(MemoryText.shortID(memory.id))] \(memory.title) "
-            + "(p=\(memory.priority), ns=\(memory.namespace), \(age(memory.updatedAt)))"
+        let facts = "p=\(memory.priority), ns=\(memory.namespace), \(age(memory.updatedAt))"
+        return "[\(memory.tier)/\(MemoryText.shortID(memory.id))] \(memory.title) (\(facts))".escapedLine
     }
 
     /// The two lines of a recall hit.
@@ -34,7 +34,7 @@ public struct MemoryText: Sendable {
         let score = Console.fixed(memory.score ?? 0, decimals: 2)
         let content = memory.snippet ?? String(memory.content.prefix(MemoryText.recallContentCharactersMax))
         return "[\(tier)/\(color(MemoryText.shortID(memory.id), code: 2))] \(color(memory.title, code: 1)) "
-            + "\(bar(memory.priority)) score=\(score) (\(facts))\n  \(content)"
+            + "\(bar(memory.priority)) score=\(score) (\(facts))\n  \(content.escapedLine)"
     }
 
     package static let tierColors = ["short": 91, "mid": 93, "long": 92]
@@ -45,13 +45,14 @@ public struct MemoryText: Sendable {
         return color(cells, code: priority >= 8 ? 92 : priority >= 5 ? 93 : 91)
     }
 
+    /// Escapes the text, and colours it on a terminal.
     package func color(_ text: String, code: Int?) -> String {
-        guard usesColor, let code else { return text }
-        return "\u{1b}[\(code)m\(text)\u{1b}[0m"
+        guard usesColor, let code else { return text.escapedLine }
+        return "\u{1b}[\(code)m\(text.escapedLine)\u{1b}[0m"
     }
 
     package func age(_ timestamp: String) -> String {
-        guard let then = Timestamp.instant(timestamp)?.seconds else { return timestamp }
+        guard let then = Timestamp.instant(timestamp)?.seconds else { return timestamp.escapedLine }
         let seconds = max(0, now - then)
         if seconds < 60 { return "just now" }
         if seconds < 3600 { return "\(seconds / 60)m ago" }

@@ -3,6 +3,7 @@
 /// A timer draws it, so reporting costs the work only a lock, and the line moves on while the work blocks.
 import Descriptor
 import Foundation
+import JSON
 import Synchronization
 
 public final class ProgressLine: Sendable {
@@ -65,7 +66,7 @@ public final class ProgressLine: Sendable {
             guard foreground <= 0 || foreground == getpgrp(),
                 let line = state.estimate?.line(at: .now, columns: Self.columns - 1)
             else { return }
-            Self.write(Self.erase + line)
+            Self.write(Self.erase + line.escapedLine)
             state.isShown = true
         }
     }

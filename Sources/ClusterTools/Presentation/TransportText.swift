@@ -23,7 +23,7 @@ enum TransportText {
                 plain.isEmpty ? nobody : plain.joined(separator: ", "),
             ])
             for problem in list("problems") {
-                warnings += "\nWARNING: node \(report.nodeID): \(problem.stringValue ?? "")"
+                warnings += "\nWARNING: node \(report.nodeID): \(problem.stringValue?.escapedLine ?? "")"
             }
         }
         return "\n\n" + table.text + warnings

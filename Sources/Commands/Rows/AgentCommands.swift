@@ -93,7 +93,9 @@ extension Call {
     ) {
         answer(
             .counted(key, rows),
-            or: rows.isEmpty ? none : (table ?? rows.map(line).joined(separator: "\n")) + "\n\(rows.count) \(unit)")
+            block: rows.isEmpty
+                ? none
+                : (table ?? rows.map { line($0).escapedLine }.joined(separator: "\n")) + "\n\(rows.count) \(unit)")
     }
 }
 

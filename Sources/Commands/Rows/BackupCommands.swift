@@ -47,7 +47,7 @@ enum BackupCommands {
             "Snapshot: \(path)", "Manifest: \(manifestPath(of: path))", "SHA-256 : \(manifest.string("sha256"))",
             "Bytes   : \(manifest.integer("bytes"))",
         ]
-        call.print(call.wantsJSON ? manifest.text(inOrder: manifestOrder) : lines.joined(separator: "\n"))
+        call.print(lines: call.wantsJSON ? [manifest.text(inOrder: manifestOrder)] : lines)
     }
 
     /// Only what is named by a time goes: `ai-memory-work.db` is somebody's database.
@@ -102,7 +102,9 @@ enum BackupCommands {
         let previous = try await call.database().restore(from: snapshot, ClientOptions(apiKey: nil))
         call.answer(
             ["from": .string(snapshot), "status": "restored", "to": .string(call.databasePath)],
-            or: (previous.map { "Previous DB moved to \($0)\n" } ?? "") + "Restored \(snapshot) → \(call.databasePath)")
+            lines: (previous.map { ["Previous DB moved to \($0)"] } ?? []) + [
+                "Restored \(snapshot) → \(call.databasePath)"
+            ])
     }
 
     private static func verify(_ snapshot: String) throws(ToolError) {

@@ -33,7 +33,7 @@ enum BenchCommand {
         let compared = earlier.map { regressions(results, from: $0, percentMax: threshold.clamped(0...1_000)) }
         let run: JSONValue = ["iterations": .count(iterations), "results": .array(results), "warmup": .count(warmup)]
         call.print(
-            call.wantsJSON
+            block: call.wantsJSON
                 ? run.adding("regressions", compared.map { .array($0) } ?? .null).pretty : text(results, compared))
         if let history = call["history"] {
             try Files.makeDirectories(Files.parent(history))

@@ -37,13 +37,15 @@ enum CuratorCommand {
             excluded: call.arguments.all("exclude-namespace"))
         guard call.flag("daemon") else {
             let report = try await curator.cycle()
-            return call.print(call.wantsJSON ? report.pretty : report.text)
+            return call.print(block: call.wantsJSON ? report.pretty : report.text)
         }
         let interval = Duration.seconds(call.count("interval-secs").clamped(60...86_400))
         _ = await SignalTrap.run {
             while true {
                 do { Console.error("curator: " + (try await curator.cycle().line)) } catch {
-                    if !Task.isCancelled { Console.error("curator: the cycle failed, and is tried again: \(error)") }
+                    if !Task.isCancelled {
+                        Console.error(block: "curator: the cycle failed, and is tried again: \(error)")
+                    }
                 }
                 do { try await Task.sleep(for: interval) } catch { return }
             }

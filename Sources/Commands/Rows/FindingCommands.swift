@@ -27,8 +27,8 @@ enum FindingCommands {
         if hits.isEmpty, !call.wantsJSON { return Console.error("no memories found for: \(call.text("context"))") }
         call.answer(
             found,
-            or: hits.map { call.memoryText.recallLines($0) + "\n\n" }.joined()
-                + "\(hits.count) memory(ies) recalled [\(found.string("mode"))]")
+            styled: hits.map { call.memoryText.recallLines($0) + "\n\n" }.joined()
+                + "\(hits.count) memory(ies) recalled [\(found.string("mode").escapedLine)]")
     }
 
     private static func recalled(_ call: Call) async throws -> JSONValue {
@@ -94,7 +94,7 @@ enum FindingCommands {
         let text = call.memoryText
         call.answer(
             .counted(key, rows),
-            or: rows.compactMap(MemoryRecord.init).map { text.line($0) + "\n" }.joined() + "\n\(rows.count) \(unit)")
+            lines: rows.compactMap(MemoryRecord.init).map(text.line) + ["", "\(rows.count) \(unit)"])
     }
 
     static let stats = Subcommand("stats", "Count the memories by tier and namespace") { call in
@@ -114,12 +114,12 @@ enum FindingCommands {
             "by tier:" + counts(stats.rows("by_tier"), by: "tier"), "",
             "by namespace:" + counts(stats.rows("by_namespace"), by: "namespace"),
         ]
-        call.print(lines.joined(separator: "\n"))
+        call.print(block: lines.joined(separator: "\n"))
     }
 
     /// An indented line for each row, each behind a line break.
     static func counts(_ rows: [JSONValue], by name: String) -> String {
-        rows.map { "\n  \($0.string(name)): \($0.integer("count"))" }.joined()
+        rows.map { "\n  \($0.string(name).escapedLine): \($0.integer("count"))" }.joined()
     }
 
     static let namespaces = Subcommand("namespaces", "List the namespaces, the fullest first") { call in
@@ -128,7 +128,8 @@ enum FindingCommands {
         if rows.isEmpty, !call.wantsJSON { return Console.error("no namespaces") }
         call.answer(
             found,
-            or: call.table(rows, ["NAMESPACE": "namespace", "MEMORIES": "count"])
-                ?? rows.map { "  \($0.string("namespace")): \($0.integer("count")) memories" }.joined(separator: "\n"))
+            block: call.table(rows, ["NAMESPACE": "namespace", "MEMORIES": "count"])
+                ?? rows.map { "  \($0.string("namespace").escapedLine): \($0.integer("count")) memories" }.joined(
+                    separator: "\n"))
     }
 }

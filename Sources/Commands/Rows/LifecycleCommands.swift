@@ -130,7 +130,7 @@ enum LifecycleCommands {
                 "\n  \($0["namespace"]?.text ?? "") [\($0["tag"]?.text ?? "")]: \($0.integer("count")) memories"
             }
             return call.answer(
-                ["dry_run": true, "groups": .array(rows)], or: "dry run — would consolidate:" + lines.joined())
+                ["dry_run": true, "groups": .array(rows)], block: "dry run — would consolidate:" + lines.joined())
         }
         var count = 0
         for group in groups {
@@ -240,7 +240,7 @@ enum LifecycleCommands {
         let stats = try await call.store().get("/api/v1/archive/stats")
         call.answer(
             stats,
-            or: "archived: \(stats.integer("archived_total")) total"
+            block: "archived: \(stats.integer("archived_total")) total"
                 + FindingCommands.counts(stats.rows("by_namespace"), by: "namespace"))
     }
 }

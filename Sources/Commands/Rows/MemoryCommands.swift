@@ -102,8 +102,8 @@ enum MemoryCommands {
         guard let found = try await call.store().find(call.text("id")),
             let memory = found["memory"].flatMap(MemoryRecord.init)
         else { throw CommandFailure("not found: \(call.text("id"))") }
-        let links = found.rows("links").map { "\n  " + arrow($0) }.joined()
-        call.answer(found, or: FieldOrderJSON.text(memory) + (links.isEmpty ? "" : "\n\nlinks:" + links))
+        let links = found.rows("links").map { "\n  " + arrow($0).escapedLine }.joined()
+        call.answer(found, block: FieldOrderJSON.text(memory) + (links.isEmpty ? "" : "\n\nlinks:" + links))
     }
 
     static let delete = Subcommand("delete", "Delete a memory for good", [.id]) { call in
@@ -173,7 +173,7 @@ enum MemoryCommands {
         let text = call.memoryText
         call.answer(
             ["loser": .string(loserID), "resolved": true, "winner": .string(winnerID)],
-            or:
+            styled:
                 "resolved: \(text.color(winnerID, code: 92)) supersedes \(text.color(loserID, code: 2))"
         )
     }

@@ -118,7 +118,7 @@ enum ServerCommands {
         while let node = store.node {
             try await Task.sleep(for: .milliseconds(500))
             do { try await node.reach(until: .now + StoreLink.startTime) } catch {
-                if !Task.isCancelled { Console.error("sync-daemon: \(error)") }
+                if !Task.isCancelled { Console.error(block: "sync-daemon: \(error)") }
                 try await Task.sleep(for: .seconds(10))
             }
         }

@@ -16,9 +16,9 @@ struct ShellCommand {
             guard let verb = words.first else { continue }
             if ["quit", "exit", "q"].contains(verb) { break }
             do { try await shell.run(verb, Array(words.dropFirst())) } catch let failure as CommandFailure {
-                Console.error(failure.description)
+                Console.error(block: failure.description)
             } catch {
-                Console.error("error: \(error)")
+                Console.error(block: "error: \(error)")
             }
         }
         call.print("goodbye")
@@ -45,33 +45,34 @@ struct ShellCommand {
         }
         let text = call.memoryText
         switch verb {
-        case "help", "h": call.print(Self.help)
+        case "help", "h": call.print(block: Self.help)
         case "recall", "r":
             let question: JSONValue = ["context": .string(try argument("recall <context>")), "ranking": "keyword"]
             show(try await store.send("POST", "/api/v1/recall", question).rows("memories"), "result(s)") {
-                "\(text.bar($0.priority)) score=\(Console.fixed($0.score ?? 0, decimals: 2))\n    \($0.content.prefix(100))"
+                let content = String($0.content.prefix(100)).escapedLine
+                return "\(text.bar($0.priority)) score=\(Console.fixed($0.score ?? 0, decimals: 2))\n    \(content)"
             }
         case "search", "s":
             let found = try await store.get("/api/v1/search", [("q", try argument("search <query>"))])
             show(found.rows("results"), "result(s)") { "(p=\($0.priority))" }
         case "list", "ls":
             show(try await store.memories(namespace: words.first, limit: 20), "memory(ies)") {
-                "(ns=\($0.namespace), \(text.age($0.updatedAt)))"
+                "(ns=\($0.namespace.escapedLine), \(text.age($0.updatedAt)))"
             }
         case "get":
             guard let memory = try await store.find(try argument("get <id>"))?["memory"].flatMap(MemoryRecord.init)
             else {
                 throw CommandFailure("not found")
             }
-            call.print(FieldOrderJSON.text(memory))
+            call.print(block: FieldOrderJSON.text(memory))
         case "stats":
             let stats = try await store.get("/api/v1/stats")
             call.print(
-                "  total: \(stats.integer("total")), links: \(stats.integer("links_count"))"
+                block: "  total: \(stats.integer("total")), links: \(stats.integer("links_count"))"
                     + FindingCommands.counts(stats.rows("by_tier"), by: "tier"))
         case "namespaces", "ns":
             for row in try await store.get("/api/v1/namespaces").rows("namespaces") {
-                call.print("  \(text.color(row.string("namespace"), code: 96)): \(row.integer("count"))")
+                call.print(styled: "  \(text.color(row.string("namespace"), code: 96)): \(row.integer("count"))")
             }
         case "delete", "del", "rm": try await delete(try argument("delete <id>"))
         default: throw CommandFailure("unknown command: \(verb). Type 'help' for commands.")
@@ -88,7 +89,7 @@ struct ShellCommand {
         let text = call.memoryText
         for memory in rows.compactMap(MemoryRecord.init) {
             let tier = text.color(memory.tier, code: MemoryText.tierColors[memory.tier])
-            call.print("  [\(tier)] \(text.color(memory.title, code: 1)) \(rest(memory))")
+            call.print(styled: "  [\(tier)] \(text.color(memory.title, code: 1)) \(rest(memory))")
         }
         call.print("  \(rows.count) \(unit)")
     }

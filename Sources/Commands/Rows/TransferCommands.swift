@@ -9,9 +9,9 @@ import MCP
 enum TransferCommands {
     static let export = Subcommand("export", "Print all memories and links as JSON") { call in
         let export = try await call.store().get("/api/v1/export")
-        guard call.surroundings.isCalledByFormerName else { return call.print(export.pretty) }
+        guard call.surroundings.isCalledByFormerName else { return call.print(block: export.pretty) }
         let links = export.rows("links").map { $0.keeping("created_at", "relation", "source_id", "target_id") }
-        call.print(export.keeping("count", "exported_at", "memories").adding("links", .array(links)).pretty)
+        call.print(block: export.keeping("count", "exported_at", "memories").adding("links", .array(links)).pretty)
     }
 
     private static let memoryKeys = FieldOrderJSON.order.filter {
@@ -96,10 +96,11 @@ enum TransferCommands {
         call.answer(
             facts.adding("errors", .count(errors)).adding("imported", .count(report.memories)).adding(
                 "skipped", .count(skipped)),
-            or:
+            lines: [
                 "Imported \(report.memories) memories from \(all.count) conversations "
-                + "(skipped: \(skipped), errors: \(errors))\n"
-                + "Namespace: \(namespace), Tier: \(tier)")
+                    + "(skipped: \(skipped), errors: \(errors))",
+                "Namespace: \(namespace), Tier: \(tier)",
+            ])
     }
 
     private static func preview(_ kept: [Conversation], of format: ChatFormat, _ facts: JSONValue, _ call: Call) {
@@ -112,7 +113,7 @@ enum TransferCommands {
         }
         let whole = facts.adding("dry_run", true).adding("memories", .array(rows)).adding(
             "would_import", .count(rows.count))
-        guard !call.wantsJSON else { return call.print(whole.pretty) }
+        guard !call.wantsJSON else { return call.print(block: whole.pretty) }
         let head = [
             "Dry run — no memories will be stored", "",
             "Total conversations found: \(facts.integer("total_conversations"))",
@@ -122,7 +123,7 @@ enum TransferCommands {
         let lines = rows.map {
             "  \($0.string("title")) (\($0.integer("messages")) msgs, \($0.integer("content_length")) bytes)"
         }
-        call.print((head + lines).joined(separator: "\n"))
+        call.print(lines: head + lines)
     }
 
     static let sync = Subcommand(
@@ -148,7 +149,7 @@ enum TransferCommands {
             report = try await sync.run(path: remote.path, direction, isDryRun: isDryRun)
             if isOwnFile, !isDryRun, direction != .push { try remote.noteSource() }
         }
-        call.answer(report.json, or: report.text)
+        call.answer(report.json, block: report.text)
         for row in report.refused { Console.error("left out: \(row)") }
     }
 

@@ -132,6 +132,6 @@ struct StoreLink: Sendable {
     private static func failure(_ status: Int, _ text: String) -> any Error {
         let beginnings = ["store", "delete", "promote"].map { "\($0) denied by " } + ["approve rejected"]
         return beginnings.contains(where: text.hasPrefix)
-            ? CommandFailure(text) : Refused(status: status, description: text)
+            ? CommandFailure(text.escapedLine) : Refused(status: status, description: text.escapedLine)
     }
 }

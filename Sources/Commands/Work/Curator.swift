@@ -239,7 +239,7 @@ struct CuratorReport: Sendable {
 
     var text: String {
         let lines = facts.map { "  " + "\($0.name):".rightPadded(to: 19) + $0.value } + errors.map { "    - \($0)" }
-        return (["curator cycle report"] + lines).joined(separator: "\n")
+        return (["curator cycle report"] + lines).map(\.escapedLine).joined(separator: "\n")
     }
 
     /// For the log of the daemon.

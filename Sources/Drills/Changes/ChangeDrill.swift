@@ -38,7 +38,7 @@ struct ChangeDrill: Sendable {
                 clusterID: "\(plan.name) drill", basePort: nil)
             cluster = LocalCluster(layout: layout, executable: plan.executable, embeds: false)
         } catch {
-            Console.error("Error: \(error)")
+            Console.error(block: "Error: \(error)")
             return 1
         }
         let (outcome, signal) = await SignalTrap.run(onSignal: { _ in cluster.signalAll(SignalNumber.kill) }) {
@@ -51,7 +51,7 @@ struct ChangeDrill: Sendable {
             return 128 + signal
         }
         console.line(options.printsJSON ? outcome.report.json.text : "\n" + outcome.report.summary)
-        if let failure = outcome.failure { Console.error("Error: \(failure)") }
+        if let failure = outcome.failure { Console.error(block: "Error: \(failure)") }
         return outcome.failure == nil && outcome.report.passed ? 0 : 1
     }
 

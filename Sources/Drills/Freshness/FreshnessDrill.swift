@@ -47,7 +47,7 @@ public struct FreshnessDrill: Sendable {
             temporary = options.directory == nil ? try TemporaryDirectory(prefix: "mneme-freshness") : nil
             cluster = try prepare(in: temporary?.path)
         } catch {
-            Console.error("Error: \(error)")
+            Console.error(block: "Error: \(error)")
             return 1
         }
         let (outcome, signal) = await SignalTrap.run(onSignal: { _ in cluster.signalAll(SignalNumber.kill) }) {
@@ -64,7 +64,7 @@ public struct FreshnessDrill: Sendable {
             console.line(options.printsJSON ? report.json.text : "\n" + report.summary)
             return report.passed ? 0 : 1
         case .failure(let error):
-            Console.error("Error: \(error)")
+            Console.error(block: "Error: \(error)")
             return 1
         }
     }
@@ -97,7 +97,7 @@ public struct FreshnessDrill: Sendable {
                     guard number % Self.roundsPerLine == 0, !options.printsJSON else { return }
                     console.progress("\(number) of \(options.run.rounds) rounds")
                 case .fault(let text):
-                    if shown.next() < Self.faultsShown { Console.error(text) }
+                    if shown.next() < Self.faultsShown { Console.error(block: text) }
                 }
             }
             if let death = cluster.deaths().first { throw ToolError(death) }

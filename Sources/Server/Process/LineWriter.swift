@@ -4,6 +4,7 @@
 /// nothing for a file on a disk that hangs. Lines that find no room or cannot be written are dropped and counted.
 import Descriptor
 import Foundation
+import JSON
 import Synchronization
 
 final class LineWriter: TextOutputStream, Sendable {
@@ -68,5 +69,5 @@ final class LineWriter: TextOutputStream, Sendable {
         }
     }
 
-    private func put(_ line: String) -> Bool { Descriptor.write(Array(line.utf8), to: descriptor) == nil }
+    private func put(_ line: String) -> Bool { Descriptor.write(Array(line.escapedBlock.utf8), to: descriptor) == nil }
 }
