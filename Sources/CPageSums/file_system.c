@@ -11,7 +11,14 @@ struct file {
     struct page_sums *sums;
     /// Set while such a database has its shared memory mapped.
     struct sole_writer *sole;
+    /// Set while this connection checkpoints such a database.
+    int is_checkpointing;
+    /// Whether `salt` was read during the current checkpoint.
+    int has_salt;
+    unsigned char salt[WAL_SALT_BYTES];
     int is_write_ahead;
+    /// For the write-ahead file of such a database: the same connection's database file, which SQLite closes later.
+    struct file *database;
     struct frame_buffer frames;
     /// Set once frames were lost that SQLite believes written. No commit may follow them, so every later write fails.
     int frames_error;
@@ -26,9 +33,9 @@ static const char database_name[] = "/state.db";
 #define BELOW(slot) (((struct file *)(slot))->below)
 #define PASS(slot, call, ...) BELOW(slot)->pMethods->call(BELOW(slot), ##__VA_ARGS__)
 
-static _Thread_local long long changed_page;
+static _Thread_local struct mneme_changed_page changed_page;
 
-long long mneme_page_sums_changed_page(void) { return changed_page; }
+struct mneme_changed_page mneme_page_sums_changed_page(void) { return changed_page; }
 
 static void leave_writer(struct file *file) {
     if (file->sole) sole_writer_leave(file->sole, file->below);
@@ -54,19 +61,39 @@ static int close_file(sqlite3_file *slot) {
     return PASS(slot, xClose);
 }
 
+static int report_change(long long number, sqlite3_int64 offset, int is_in_write_ahead_file) {
+    changed_page = (struct mneme_changed_page){number, offset, is_in_write_ahead_file, changed_page.count + 1};
+    sqlite3_log(SQLITE_IOERR_DATA, "the page at byte %lld is not as it was written", (long long)offset);
+    return SQLITE_IOERR_DATA;
+}
+
+/// Checks what was read from a write-ahead file, and records how far a checkpoint has come.
+static int check_frame(struct file *file, const void *bytes, int count, sqlite3_int64 offset) {
+    struct file *database = file->database;
+    uint32_t frame;
+    int is_equal = frame_sums_match(page_sums_frames(database->sums), bytes, count, offset, &frame);
+    if (frame && database->is_checkpointing) {
+        int code = database->has_salt ? SQLITE_OK : PASS(file, xRead, database->salt, WAL_SALT_BYTES, WAL_SALT_OFFSET);
+        if (code != SQLITE_OK) return code;
+        database->has_salt = 1;
+        page_sums_note_checkpoint(database->sums, database->salt, frame);
+    }
+    return is_equal ? SQLITE_OK : report_change(frame, offset, 1);
+}
+
 static int read_file(sqlite3_file *slot, void *bytes, int count, sqlite3_int64 offset) {
     struct file *file = (struct file *)slot;
     int code = flush_frames(file);
     if (code == SQLITE_OK) code = PASS(slot, xRead, bytes, count, offset);
+    if (code == SQLITE_OK && file->database) return check_frame(file, bytes, count, offset);
     if (code != SQLITE_OK || !file->sums || page_sums_match(file->sums, bytes, count, offset)) return code;
-    changed_page = offset / count + 1;
-    sqlite3_log(SQLITE_IOERR_DATA, "the page at byte %lld is not as it was written", (long long)offset);
-    return SQLITE_IOERR_DATA;
+    return report_change(offset / count + 1, offset, 0);
 }
 
 static int write_file(sqlite3_file *slot, const void *bytes, int count, sqlite3_int64 offset) {
     struct file *file = (struct file *)slot;
     if (file->frames_error) return file->frames_error;
+    if (file->database) frame_sums_learn(page_sums_frames(file->database->sums), bytes, count, offset);
     if (file->is_write_ahead) return after_write(frame_buffer_write(&file->frames, file->below, bytes, count, offset));
     if (file->sums) page_sums_forget(file->sums, count, offset);
     int code = after_write(PASS(slot, xWrite, bytes, count, offset));
@@ -84,6 +111,8 @@ static int truncate_file(sqlite3_file *slot, sqlite3_int64 size) {
 
 static int sync_file(sqlite3_file *slot, int flags) {
     struct file *file = (struct file *)slot;
+    // SQLite syncs the database only after a checkpoint that has copied every frame.
+    if (file->sums) page_sums_complete_checkpoint(file->sums);
     // First the sums: when this returns SQLite may overwrite the write-ahead file, and then they count.
     int error = file->sums ? page_sums_save(file->sums, 1) : 0;
     if (error) return SQLITE_IOERR_FSYNC;
@@ -93,6 +122,10 @@ static int sync_file(sqlite3_file *slot, int flags) {
 
 static int control_file(sqlite3_file *slot, int operation, void *argument) {
     struct file *file = (struct file *)slot;
+    if (operation == SQLITE_FCNTL_CKPT_START || operation == SQLITE_FCNTL_CKPT_DONE) {
+        file->is_checkpointing = operation == SQLITE_FCNTL_CKPT_START;
+        file->has_salt = 0;
+    }
     // A checkpoint that moved only a part is not synced. What cannot be written now does not count later either.
     if (operation == SQLITE_FCNTL_CKPT_DONE && file->sums) page_sums_save(file->sums, 0);
     return PASS(slot, xFileControl, operation, argument);
@@ -168,6 +201,10 @@ static int open_file(sqlite3_vfs *own, const char *name, sqlite3_file *slot, int
     }
     if (is_watched(name, flags)) file->sums = page_sums_join(name);
     file->is_write_ahead = (flags & SQLITE_OPEN_WAL) != 0;
+    if (file->is_write_ahead) {
+        struct file *database = (struct file *)sqlite3_database_file_object(name);
+        if (database->base.pMethods == &methods && database->sums) file->database = database;
+    }
     file->base.pMethods = &methods;
     return SQLITE_OK;
 }

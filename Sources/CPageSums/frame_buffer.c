@@ -11,7 +11,6 @@
 #include <string.h>
 
 enum {
-    HEADER_BYTES = 24,
     /// Here a header has the size of the database after its commit, and zero in any other frame.
     COMMIT_SIZE_OFFSET = 4,
     /// SQLite's own file system takes less than 128 KiB in one write.
@@ -28,7 +27,7 @@ int frame_buffer_flush(struct frame_buffer *buffer, sqlite3_file *file) {
 int frame_buffer_write(struct frame_buffer *buffer, sqlite3_file *file, const void *bytes, int count, int64_t offset) {
     int follows = buffer->count > 0 && offset == buffer->offset + buffer->count;
     int is_page = follows && buffer->awaits_page;
-    int is_header = count == HEADER_BYTES;
+    int is_header = count == FRAME_HEADER_BYTES;
     if (!follows || buffer->count + count > BUFFER_BYTES) {
         int code = frame_buffer_flush(buffer, file);
         if (code != SQLITE_OK) return code;

@@ -1,8 +1,25 @@
 // The sums of one database file, shared by all connections of this process.
 #pragma once
+#include "CChecksum.h"
 #include <pthread.h>
 #include <sqlite3.h>
+#include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
+
+enum { WAL_HEADER_BYTES = 32, WAL_SALT_OFFSET = 16, WAL_SALT_BYTES = 8, FRAME_HEADER_BYTES = 24 };
+
+/// SQLite's pages have 512 to 65536 bytes.
+static inline int is_page_size(int count) { return count >= 512 && (count & (count - 1)) == 0; }
+
+/// Never 0, which stands for an unknown page.
+static inline uint32_t page_sum(const void *bytes, int count) {
+    uint32_t sum = mneme_crc32c(0, bytes, (size_t)count);
+    return sum ? sum : 1;
+}
+
+/// Reads or writes all `count` bytes. @return an errno, or 0.
+int transfer_all(int descriptor, void *bytes, size_t count, off_t offset, int is_write);
 
 struct page_sums;
 
@@ -19,6 +36,40 @@ void page_sums_truncate(struct page_sums *sums, int64_t size);
 
 /// Writes them beside the database, or does without the file. @return the errno of a failed sync, or 0.
 int page_sums_save(struct page_sums *sums, int is_durable);
+
+/// The sums of the pages in the database's write-ahead file, see frame_sums.c.
+struct frame_sums {
+    pthread_mutex_t lock;
+    size_t capacity;
+    uint32_t *words;
+};
+
+struct frame_sums *page_sums_frames(struct page_sums *sums);
+/// Called for every write to the write-ahead file.
+void frame_sums_learn(struct frame_sums *sums, const void *bytes, int count, int64_t offset);
+/// Called for every read. Sets `frame` to the number of the frame whose page was read, from 1, or to 0.
+/// @return 0 when the page is not the one that was written there.
+int frame_sums_match(struct frame_sums *sums, const void *bytes, int count, int64_t offset, uint32_t *frame);
+
+/// How much of a write-ahead file checkpoints have copied into the database.
+///
+/// Recovery silently drops a damaged frame and all later ones. If some of those were copied already, the database would
+/// be a mix of two states. They were synced before they were copied, so a crash cannot explain their loss.
+struct checkpoint_mark {
+    /// Identifies the file's contents; it changes whenever SQLite restarts the file.
+    unsigned char salt[WAL_SALT_BYTES];
+    /// The highest frame that a checkpoint has read, or 0.
+    uint32_t frame;
+    /// The last checkpoint copied everything, so the database is consistent without the file.
+    uint32_t is_complete;
+};
+
+/// A checkpoint has read `frame` of the write-ahead file with this salt.
+void page_sums_note_checkpoint(struct page_sums *sums, const unsigned char *salt, uint32_t frame);
+void page_sums_complete_checkpoint(struct page_sums *sums);
+/// Sets `lost` to the first frame that the database depends on and recovery would drop, or to 0.
+/// @return an errno, or 0.
+int checkpoint_mark_check(const struct checkpoint_mark *mark, const char *path, uint32_t page_bytes, uint32_t *lost);
 
 /// The right to change one database, see sole_writer.c.
 struct sole_writer {

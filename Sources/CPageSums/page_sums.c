@@ -1,10 +1,9 @@
 // The table of sums and its file.
 //
-// The file: `struct header`, then one 32-bit word for each page, in the byte order of the machine. A word of 0 is a page that
-// nobody knows.
+// The file: `struct header`, then one 32-bit word for each page, then `struct trailer`, in the byte order of the
+// machine. A word of 0 is a page that nobody knows.
 #define _GNU_SOURCE
 #include "internal.h"
-#include "CChecksum.h"
 #include "CPageSums.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -29,12 +28,20 @@ struct header {
     uint32_t reserved;
 };
 
+/// Earlier builds neither read nor write it.
+struct trailer {
+    struct checkpoint_mark mark;
+    /// The header's checksum, continued over the mark.
+    uint32_t checksum;
+};
+
 struct page_sums {
     struct page_sums *next;
     dev_t device;
     ino_t inode;
     int references;
     struct sole_writer writer;
+    struct frame_sums frames;
     /// Held while the file is written. Readers never take it.
     pthread_mutex_t save_lock;
     _Atomic int save_error;
@@ -46,6 +53,7 @@ struct page_sums {
     uint32_t count;
     uint32_t capacity;
     uint32_t *words;
+    struct checkpoint_mark mark;
 };
 
 static pthread_mutex_t all_lock = PTHREAD_MUTEX_INITIALIZER;
@@ -66,16 +74,18 @@ static uint32_t checksum(const struct header *header, const uint32_t *words) {
     return mneme_crc32c(sum, words, (size_t)header->count * sizeof *words);
 }
 
-/// "…/state.db-sums"; NULL when there is no memory.
-static char *name_of(const struct page_sums *sums) {
-    size_t length = strlen(sums->path) + sizeof "-sums";
+static off_t trailer_offset(const struct header *header) { return sizeof *header + (off_t)header->count * 4; }
+
+/// The database's path with `suffix`; NULL when there is no memory.
+static char *name_of(const struct page_sums *sums, const char *suffix) {
+    size_t length = strlen(sums->path) + strlen(suffix) + 1;
     char *name = malloc(length);
-    if (name) snprintf(name, length, "%s-sums", sums->path);
+    if (name) snprintf(name, length, "%s%s", sums->path, suffix);
     return name;
 }
 
 static int open_sums(const struct page_sums *sums, int flags) {
-    char *name = name_of(sums);
+    char *name = name_of(sums, "-sums");
     int descriptor = name ? open(name, flags | O_CLOEXEC, 0600) : -1;
     free(name);
     return descriptor;
@@ -84,7 +94,7 @@ static int open_sums(const struct page_sums *sums, int flags) {
 /// Without the file, also after a power cut, the pages are unknown, and nothing can contradict them. A file that cannot
 /// be removed either names an earlier time of change, and so counts for nothing.
 static int drop_sums(const struct page_sums *sums) {
-    char *name = name_of(sums);
+    char *name = name_of(sums, "-sums");
     if (!name) return ENOMEM;
     int error = 0;
     if (unlink(name) == 0) {
@@ -97,7 +107,7 @@ static int drop_sums(const struct page_sums *sums) {
     return error;
 }
 
-static int transfer(int descriptor, void *bytes, size_t count, off_t offset, int is_write) {
+int transfer_all(int descriptor, void *bytes, size_t count, off_t offset, int is_write) {
     size_t done = 0;
     while (done < count) {
         ssize_t step = is_write ? pwrite(descriptor, (char *)bytes + done, count - done, offset + (off_t)done)
@@ -116,27 +126,33 @@ static void load(struct page_sums *sums, const struct stat *status) {
     int descriptor = open_sums(sums, O_RDONLY);
     if (descriptor < 0) return;
     uint32_t *words = NULL;
-    if (transfer(descriptor, &header, sizeof header, 0, 0) == 0 && memcmp(header.magic, magic, sizeof magic) == 0
+    if (transfer_all(descriptor, &header, sizeof header, 0, 0) == 0 && memcmp(header.magic, magic, sizeof magic) == 0
         && header.file_bytes == (int64_t)status->st_size && header.changed_nanoseconds == changed(status)
         && header.page_bytes > 0 && header.count <= (uint64_t)status->st_size / header.page_bytes) {
         words = malloc((size_t)header.count * sizeof *words + 1);
-        if (words && transfer(descriptor, words, (size_t)header.count * sizeof *words, sizeof header, 0) == 0
+        if (words && transfer_all(descriptor, words, (size_t)header.count * sizeof *words, sizeof header, 0) == 0
             && checksum(&header, words) == header.checksum) {
             sums->page_bytes = header.page_bytes;
             sums->count = sums->capacity = header.count;
             sums->words = words;
             words = NULL;
+            struct trailer trailer;
+            if (transfer_all(descriptor, &trailer, sizeof trailer, trailer_offset(&header), 0) == 0
+                && mneme_crc32c(header.checksum, &trailer.mark, sizeof trailer.mark) == trailer.checksum)
+                sums->mark = trailer.mark;
         }
     }
     free(words);
     close(descriptor);
 }
 
-/// Fills in `header`. @return a copy of the words, to be freed; NULL when there is no memory.
-static uint32_t *capture(struct page_sums *sums, const struct stat *status, struct header *header) {
+/// Fills in `header` and `trailer`. @return a copy of the words, to be freed; NULL when there is no memory.
+static uint32_t *capture(struct page_sums *sums, const struct stat *status, struct header *header,
+                         struct trailer *trailer) {
     *header = (struct header){.file_bytes = status->st_size, .changed_nanoseconds = changed(status)};
     memcpy(header->magic, magic, sizeof magic);
     pthread_mutex_lock(&sums->lock);
+    trailer->mark = sums->mark;
     header->page_bytes = sums->page_bytes;
     uint64_t pages = sums->page_bytes > 0 ? (uint64_t)status->st_size / sums->page_bytes : 0;
     header->count = sums->count < pages ? sums->count : (uint32_t)pages;
@@ -144,6 +160,7 @@ static uint32_t *capture(struct page_sums *sums, const struct stat *status, stru
     if (words && header->count > 0) memcpy(words, sums->words, (size_t)header->count * sizeof *words);
     pthread_mutex_unlock(&sums->lock);
     if (words) header->checksum = checksum(header, words);
+    trailer->checksum = mneme_crc32c(header->checksum, &trailer->mark, sizeof trailer->mark);
     return words;
 }
 
@@ -152,11 +169,13 @@ int page_sums_save(struct page_sums *sums, int is_durable) {
     if (stat(sums->path, &status) != 0) return errno;
     pthread_mutex_lock(&sums->save_lock);
     struct header header;
-    uint32_t *words = capture(sums, &status, &header);
+    struct trailer trailer;
+    uint32_t *words = capture(sums, &status, &header, &trailer);
     int descriptor = words ? open_sums(sums, O_WRONLY | O_CREAT) : -1;
     int error = descriptor < 0 ? errno : 0, sync_error = 0;
-    if (!error) error = transfer(descriptor, &header, sizeof header, 0, 1);
-    if (!error) error = transfer(descriptor, words, header.count * sizeof *words, sizeof header, 1);
+    if (!error) error = transfer_all(descriptor, &header, sizeof header, 0, 1);
+    if (!error) error = transfer_all(descriptor, words, header.count * sizeof *words, sizeof header, 1);
+    if (!error) error = transfer_all(descriptor, &trailer, sizeof trailer, trailer_offset(&header), 1);
     if (!error && is_durable && fsync(descriptor) != 0) {
         error = errno;
         if (error != ENOSPC && error != EDQUOT) sync_error = error;
@@ -167,6 +186,18 @@ int page_sums_save(struct page_sums *sums, int is_durable) {
     sums->save_error = error;
     pthread_mutex_unlock(&sums->save_lock);
     return sync_error;
+}
+
+int mneme_page_sums_copy(const char *source, const char *target) {
+    struct stat status;
+    if (stat(source, &status) != 0) return errno;
+    struct page_sums sums = {
+        .path = (char *)source, .lock = PTHREAD_MUTEX_INITIALIZER, .save_lock = PTHREAD_MUTEX_INITIALIZER};
+    load(&sums, &status);
+    sums.path = (char *)target;
+    int error = sums.words ? page_sums_save(&sums, 0) : 0;
+    free(sums.words);
+    return error ? error : sums.save_error;
 }
 
 // MARK: the table
@@ -189,6 +220,21 @@ int mneme_page_sums_error(const char *path) {
 }
 
 struct sole_writer *page_sums_writer(struct page_sums *sums) { return &sums->writer; }
+struct frame_sums *page_sums_frames(struct page_sums *sums) { return &sums->frames; }
+
+void page_sums_note_checkpoint(struct page_sums *sums, const unsigned char *salt, uint32_t frame) {
+    pthread_mutex_lock(&sums->lock);
+    if (memcmp(sums->mark.salt, salt, WAL_SALT_BYTES) != 0 || frame > sums->mark.frame) sums->mark.frame = frame;
+    memcpy(sums->mark.salt, salt, WAL_SALT_BYTES);
+    sums->mark.is_complete = 0;
+    pthread_mutex_unlock(&sums->lock);
+}
+
+void page_sums_complete_checkpoint(struct page_sums *sums) {
+    pthread_mutex_lock(&sums->lock);
+    sums->mark.is_complete = 1;
+    pthread_mutex_unlock(&sums->lock);
+}
 
 struct page_sums *page_sums_join(const char *path) {
     struct stat status;
@@ -203,6 +249,7 @@ struct page_sums *page_sums_join(const char *path) {
             pthread_mutex_init(&sums->lock, NULL);
             pthread_mutex_init(&sums->save_lock, NULL);
             pthread_mutex_init(&sums->writer.lock, NULL);
+            pthread_mutex_init(&sums->frames.lock, NULL);
             sums->writer.path = sums->path;
             load(sums, &status);
             sums->next = all;
@@ -226,6 +273,8 @@ void page_sums_leave(struct page_sums *sums) {
         pthread_mutex_destroy(&sums->lock);
         pthread_mutex_destroy(&sums->save_lock);
         pthread_mutex_destroy(&sums->writer.lock);
+        pthread_mutex_destroy(&sums->frames.lock);
+        free(sums->frames.words);
         free(sums->words);
         free(sums->path);
         free(sums);
@@ -235,8 +284,8 @@ void page_sums_leave(struct page_sums *sums) {
 
 /// The word of a whole page, made if there is none yet; NULL for anything else. With the lock held.
 static uint32_t *word(struct page_sums *sums, int count, int64_t offset) {
-    // SQLite's pages have 512 to 65536 bytes; it reads parts of the first one too.
-    if (count < 512 || (count & (count - 1)) != 0 || offset % count != 0) return NULL;
+    // SQLite also reads parts of the first page.
+    if (!is_page_size(count) || offset % count != 0) return NULL;
     if (sums->page_bytes == 0) sums->page_bytes = (uint32_t)count;
     if (sums->page_bytes != (uint32_t)count) return NULL;
     uint64_t page = (uint64_t)offset / (uint64_t)count;
@@ -252,13 +301,8 @@ static uint32_t *word(struct page_sums *sums, int count, int64_t offset) {
     return sums->words + page;
 }
 
-static uint32_t sum_of(const void *bytes, int count) {
-    uint32_t sum = mneme_crc32c(0, bytes, (size_t)count);
-    return sum ? sum : 1;
-}
-
 int page_sums_match(struct page_sums *sums, const void *bytes, int count, int64_t offset) {
-    uint32_t found = sum_of(bytes, count);
+    uint32_t found = page_sum(bytes, count);
     pthread_mutex_lock(&sums->lock);
     uint32_t *known = word(sums, count, offset);
     int is_equal = !known || *known == 0 || *known == found;
@@ -278,7 +322,7 @@ void page_sums_forget(struct page_sums *sums, int count, int64_t offset) {
 }
 
 void page_sums_learn(struct page_sums *sums, const void *bytes, int count, int64_t offset) {
-    uint32_t sum = sum_of(bytes, count);
+    uint32_t sum = page_sum(bytes, count);
     pthread_mutex_lock(&sums->lock);
     uint32_t *known = word(sums, count, offset);
     if (known) *known = sum;
@@ -303,7 +347,18 @@ static int is_known(struct page_sums *sums, int count, int64_t offset) {
     return has_sum;
 }
 
-int mneme_page_sums_take(const char *path) {
+static int check_write_ahead_file(struct page_sums *sums, uint32_t *lost_frame) {
+    pthread_mutex_lock(&sums->lock);
+    struct checkpoint_mark mark = sums->mark;
+    uint32_t page_bytes = sums->page_bytes;
+    pthread_mutex_unlock(&sums->lock);
+    char *name = name_of(sums, "-wal");
+    int error = name ? checkpoint_mark_check(&mark, name, page_bytes, lost_frame) : ENOMEM;
+    free(name);
+    return error;
+}
+
+int mneme_page_sums_take(const char *path, uint32_t *lost_frame) {
     enum { PAGE_BYTES_MIN = 512, PAGE_BYTES_MAX = 65536, PAGE_SIZE_OFFSET = 16 };
     int descriptor = open(path, O_RDONLY | O_CLOEXEC);
     if (descriptor < 0) return errno;
@@ -311,7 +366,7 @@ int mneme_page_sums_take(const char *path) {
     unsigned char *page = malloc(PAGE_BYTES_MAX), field[2] = {0};
     off_t end = lseek(descriptor, 0, SEEK_END);
     int error = end < 0 ? errno : sums && page ? 0 : ENOMEM;
-    if (!error && end >= PAGE_BYTES_MIN) error = transfer(descriptor, field, sizeof field, PAGE_SIZE_OFFSET, 0);
+    if (!error && end >= PAGE_BYTES_MIN) error = transfer_all(descriptor, field, sizeof field, PAGE_SIZE_OFFSET, 0);
     // The field is big-endian, and 1 stands for the largest size (https://sqlite.org/fileformat.html).
     int page_bytes = field[1] == 1 ? PAGE_BYTES_MAX : field[0] << 8;
     // What is no database is left to SQLite, which has the better words for it.
@@ -319,11 +374,12 @@ int mneme_page_sums_take(const char *path) {
     int has_learned = 0;
     for (off_t offset = 0; !error && offset + page_bytes <= end; offset += page_bytes) {
         if (is_known(sums, page_bytes, offset)) continue;
-        error = transfer(descriptor, page, (size_t)page_bytes, offset, 0);
+        error = transfer_all(descriptor, page, (size_t)page_bytes, offset, 0);
         if (!error) page_sums_learn(sums, page, page_bytes, offset);
         has_learned = 1;
     }
     if (!error && has_learned) error = page_sums_save(sums, 1);
+    if (!error) error = check_write_ahead_file(sums, lost_frame);
     if (sums) page_sums_leave(sums);
     free(page);
     close(descriptor);

@@ -109,4 +109,74 @@ import Testing
             #expect(try test.store.problems() == [])
         }
     }
+
+    // MARK: the write-ahead file
+
+    /// An open store with the needle in its write-ahead file, and later transactions behind it.
+    private static func withNeedleInWriteAheadFile() throws -> TestStore {
+        let test = try TestStore()
+        let padding = String(repeating: "x", count: 9_000)
+        try test.apply(.store(storing("needle", metadata: #"{"note":"\#(padding)\#(needle)\#(padding)"}"#)))
+        for number in 0..<5 { try test.apply(.store(storing("m\(number)"))) }
+        return test
+    }
+
+    private static func damageWriteAheadFile(_ test: TestStore) throws {
+        let url = URL(fileURLWithPath: databasePath(test) + "-wal")
+        let ranges = try Data(contentsOf: url).ranges(of: Data(needle.utf8))
+        try #require(!ranges.isEmpty)
+        let file = try FileHandle(forWritingTo: url)
+        for range in ranges {
+            try file.seek(toOffset: UInt64(range.lowerBound))
+            try file.write(contentsOf: Data("c".utf8))
+        }
+        try file.close()
+    }
+
+    private func expectDamagedFrame(_ body: () throws -> Void) {
+        let error = #expect(throws: StoreError.self) { try body() }
+        let text = error?.description ?? ""
+        #expect(error?.isDamage == true && text.contains(": frame ") && text.contains("state.db-wal"), "\(text)")
+    }
+
+    @Test(arguments: [false, true])
+    func `a flipped bit in the write-ahead file is neither read nor copied`(isRecovered: Bool) throws {
+        let test = try Self.withNeedleInWriteAheadFile()
+        if isRecovered { try test.reopen() }
+        try Self.damageWriteAheadFile(test)
+        expectDamagedFrame { _ = try test.memory("needle") }
+        expectDamagedFrame { _ = try test.store.prepareSnapshot()().get() }
+        expectDamagedFrame { _ = try test.store.checkpoint() }
+        // The checkpoint has copied other pages, so the database is inconsistent without the damaged frame.
+        expectDamagedFrame { try test.reopen() }
+    }
+
+    @Test func `a damaged frame that was checkpointed prevents a start, which would mix two states`() throws {
+        let test = try Self.withNeedleInWriteAheadFile()
+        _ = try test.store.checkpoint()
+        test.store.close()
+        try Self.damageWriteAheadFile(test)
+        expectDamagedFrame { try test.reopen() }
+    }
+
+    @Test func `a damaged frame that was never checkpointed is dropped at the start and left to the log`() throws {
+        let test = try Self.withNeedleInWriteAheadFile()
+        test.store.close()
+        try Self.damageWriteAheadFile(test)
+        try test.reopen()
+        #expect(try test.store.applied().index == 0 && test.store.problems() == [])
+    }
+
+    @Test func `pages that a large transaction writes twice pass their checksums`() throws {
+        var options = StoreOptions()
+        options.cacheBytes = 1 << 20
+        let test = try TestStore(options: options)
+        let commands = (0..<240).map { number in
+            envelope(.store(storing("m\(number % 120)", content: String(repeating: "w\(number) ", count: 3_000))))
+        }
+        try test.apply(commands)
+        _ = try test.store.checkpoint()
+        try test.reopen()
+        #expect(try test.store.problems() == [])
+    }
 }

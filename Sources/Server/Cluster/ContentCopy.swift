@@ -10,6 +10,7 @@ enum ContentCopy {
         var number: UInt64
     }
     private static let pieceBytes = 1 << 20
+    private static let databaseName = "state.db"
 
     /// - Parameters:
     ///   - target: must not exist.
@@ -42,8 +43,18 @@ enum ContentCopy {
                     "\(source)/\(name)", to: "\(target)/\(name)", above: above.union([identity]),
                     leavesOut: { _ in false })
             }
+            if names.contains(databaseName) { try copyPageSums(in: source, to: target) }
         default:
             throw DirectoryRestore.Problem(description: "\(source) is neither a file nor a directory")
+        }
+    }
+
+    /// Without the source's checksums, a damaged page would get a good one when the copy is opened.
+    private static func copyPageSums(in source: String, to target: String) throws {
+        do {
+            try PosixStoreFiles().copyPageSums(from: "\(source)/\(databaseName)", to: "\(target)/\(databaseName)")
+        } catch {
+            throw DirectoryRestore.Problem(description: "cannot \(error)")
         }
     }
 

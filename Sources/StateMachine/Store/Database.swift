@@ -94,18 +94,30 @@ final class Database {
         }
     }
 
+    /// How many reads have failed their checksum on this thread.
+    static var changedPageCount: Int64 { mneme_page_sums_changed_page().count }
+
+    /// Names the last page that failed its checksum on this thread.
+    static var changedPageText: String {
+        let page = mneme_page_sums_changed_page()
+        let unit = page.is_in_write_ahead_file != 0 ? "frame" : "page"
+        return "the disk has changed a page since it was written: \(unit) \(page.number) at byte \(page.offset)"
+    }
+
     /// - Parameter file: the connection whose file is at fault, if that is another one.
     static func error(_ handle: OpaquePointer, doing: String, file: OpaquePointer? = nil) -> StoreError {
         let code = sqlite3_extended_errcode(handle)
         var message = sqlite3_errmsg(handle).map { String(cString: $0) } ?? "unknown error"
+        var suffix = ""
         if code == StoreError.changedPage {
-            message = "the disk has changed a page since it was written: page \(mneme_page_sums_changed_page())"
+            message = changedPageText
+            if mneme_page_sums_changed_page().is_in_write_ahead_file != 0 { suffix = "-wal" }
         }
         // These are about the file, and whoever reads them needs to know which.
         if [SQLITE_FULL, SQLITE_IOERR, SQLITE_CANTOPEN, SQLITE_CORRUPT, SQLITE_NOTADB].contains(code & 0xff),
             let path = sqlite3_db_filename(file ?? handle, "main").map({ String(cString: $0) })
         {
-            message += " in \(path), where \(PosixStoreFiles.freeBytesText(path)) are free"
+            message += " in \(path)\(suffix), where \(PosixStoreFiles.freeBytesText(path)) are free"
             if code & 0xff == SQLITE_IOERR { message += PosixStoreFiles.sizeLimitText }
         }
         return StoreError(doing: doing, message: message, sqliteCode: code)

@@ -56,8 +56,21 @@ public struct PosixStoreFiles: StoreFiles {
     }
 
     public func takePageSums(_ path: String) throws(StoreError) {
-        let code = mneme_page_sums_take(path)
+        var lostFrame: UInt32 = 0
+        let code = mneme_page_sums_take(path, &lostFrame)
         if code != 0 { throw Self.failure("take the page sums of \(path)", code) }
+        guard lostFrame == 0 else {
+            throw StoreError(
+                doing: "open \(path)",
+                message: "the disk has changed a page since it was written: frame \(lostFrame) in \(path)-wal",
+                sqliteCode: StoreError.changedPage)
+        }
+    }
+
+    /// Makes the page checksums of the database at `source` valid for its copy, which has another modification time.
+    public func copyPageSums(from source: String, to target: String) throws(StoreError) {
+        let code = mneme_page_sums_copy(source, target)
+        if code != 0 { throw Self.failure("write \(target)-sums", code) }
     }
 
     public func pageSumsProblem(_ path: String) -> String? {

@@ -20,7 +20,10 @@ public struct RecentDigests: Sendable {
         next = (next + 1) % RecentDigests.countMax
     }
 
-    func digest(at index: UInt64) -> [UInt8]? { ring.last { $0.index == index }?.digest }
+    /// Searches from the newest entry, since every heartbeat asks for a recent one.
+    func digest(at index: UInt64) -> [UInt8]? {
+        (ring[..<next].last { $0.index == index } ?? ring[next...].last { $0.index == index })?.digest
+    }
 
     /// Ascending.
     public var entries: [Entry] {

@@ -11,10 +11,13 @@ extension MemoryStore {
     public func problems() throws(StoreError) -> [String] {
         try examine { database throws(StoreError) in
             var found: [String] = []
+            let changedPages = Database.changedPageCount
             let pages = try database.statement("PRAGMA integrity_check(10)")
             defer { pages.reset() }
             while try pages.step() {
                 let line = pages.text(0)
+                // SQLite reports only that it could not get such a page.
+                if Database.changedPageCount > changedPages { return [Database.changedPageText] }
                 if !line.hasSameBytes(as: "ok") { found.append("integrity_check: \(line)") }
             }
             // A damaged file may make the questions themselves fail, which is an answer.
