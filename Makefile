@@ -106,6 +106,7 @@ harness: build ## build mneme-jepsen, which breaks real clusters, and what it ne
 
 chaos: harness ## hurt real clusters for five minutes, and check every promise; ARGUMENTS=--tls, or --namespaces for root
 	@.build/release/mneme-jepsen chaos $(ARGUMENTS)
+	@.build/release/mneme-jepsen cases --only D1,D2,D3,D4,D5,D6
 
 matrix: harness ## every workload under every mix of faults: an hour; ARGUMENTS='--seconds 20' for less
 	scripts/swift build -c release --product mneme-former-peer

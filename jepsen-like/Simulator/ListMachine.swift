@@ -43,6 +43,9 @@ public final class ListMachine: ReplicatedStateMachine, @unchecked Sendable {
     /// What a database leaves when only its process was killed: everything committed, checkpointed or not.
     public func surviveKill() { storage.durable = state }
 
+    /// Has the effect of applying an entry to a damaged row: this digest and all later ones differ.
+    public func corruptDigest(bit: Int) { state.digest ^= 1 << bit }
+
     public var commands: [[UInt8]] { state.commands }
     public var position: LogPosition { state.position }
 

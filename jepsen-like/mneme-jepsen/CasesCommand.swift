@@ -1,4 +1,4 @@
-/// `mneme-jepsen cases`: S1 to S24, one after the other.
+/// `mneme-jepsen cases`: S1 to S24 and D1 to D6, one after the other.
 import ArgumentParser
 import ClusterTools
 import Harness
@@ -6,7 +6,8 @@ import Harness
 struct CasesCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cases",
-        abstract: "Play the situations in which ai-memory v0.6.3 loses or mixes up memories, by name.")
+        abstract:
+            "Play named situations: those in which ai-memory v0.6.3 loses or mixes up memories, and damaged disks.")
 
     @OptionGroup var common: CommonOptions
     @Option(help: "Cases, separated by commas, such as S5,S8. (default: all)")

@@ -20,8 +20,10 @@ public struct Contradiction: Hashable, Sendable, CustomStringConvertible {
         case entryDiffers(LogPosition)
         /// Another node sends as leader of the term that `leader` leads.
         case secondLeader(leader: NodeID)
-        /// After the same entry the leader's state is another one than this node's.
+        /// After the same entry the leader's state is another one than this node's, and no majority confirms either.
         case stateDiffers(LogIndex)
+        /// After the same entry a majority of the voters has one state, and this node has another.
+        case majorityDiffers(LogIndex)
         /// Said by a leader: a follower has committed what this leader's log does not have.
         case followerIsAhead(committed: LogIndex)
     }
@@ -35,8 +37,21 @@ public struct Contradiction: Hashable, Sendable, CustomStringConvertible {
     public var last: LogPosition
 
     public var description: String {
-        "\(facts). This cannot be unless the data directory of some node was put back from an older copy or lost what was "
-            + "on its disk. \(Contradiction.waysOut)"
+        let cause = "was damaged or changed, or a data directory was put back from an older copy"
+        switch finding {
+        case .majorityDiffers:
+            return "\(facts). This cannot be unless the data of this node \(cause). Leave the other nodes running and "
+                + "rebuild this one from them: mneme recover --from-peers URL --data-dir DIR. That keeps the old "
+                + "directory, which may hold the only copy of some writes if directories were put back"
+        case .stateDiffers:
+            return "\(facts). This cannot be unless the data of one of the two \(cause). Do not rebuild either node "
+                + "yet: start all members with this build, this node included, and the one that differs from the "
+                + "majority stops. If there can be no such majority, stop the nodes, restore each directory with mneme "
+                + "restore --from DIR, and go on with the one whose data is right"
+        default:
+            return "\(facts). This cannot be unless the data directory of some node was put back from an older copy or "
+                + "lost what was on its disk. \(Contradiction.waysOut)"
+        }
     }
 
     private var facts: String {
@@ -63,8 +78,11 @@ public struct Contradiction: Hashable, Sendable, CustomStringConvertible {
                 "both node \(leader.rawValue) and \(peer) lead term \(term.rawValue): some node voted twice in it; \(own)"
         case .stateDiffers(let index):
             return
-                "after entry \(index.rawValue) \(leads) holds other rows than this node, so their logs differ somewhere "
-                + "before it; \(own)"
+                "after entry \(index.rawValue) \(leads) holds other rows than this node, and no majority confirms "
+                + "either; \(own)"
+        case .majorityDiffers(let index):
+            return "after entry \(index.rawValue) this node holds other rows than a majority of the voters, who agree "
+                + "with each other; \(own)"
         case .followerIsAhead(let committed):
             return "\(peer) has entries committed through \(committed.rawValue) that this node, which leads term "
                 + "\(term.rawValue), lacks: \(own)"

@@ -122,8 +122,13 @@ public struct Heartbeat: Hashable, Sendable {
     public var sent: LogIndex
     /// What the leader has applied; filled in and compared by the nodes around the cores.
     public var state: StateMark
-    public init(commit: LogIndex, round: UInt64, sent: LogIndex = .zero, state: StateMark = .none) {
+    /// Through this index a majority of the voters is known to have the leader's digests; zero: unknown.
+    public var agreed: LogIndex
+    public init(
+        commit: LogIndex, round: UInt64, sent: LogIndex = .zero, state: StateMark = .none, agreed: LogIndex = .zero
+    ) {
         self.state = state
+        self.agreed = agreed
         self.commit = commit
         self.round = round
         self.sent = sent
@@ -142,10 +147,13 @@ public struct HeartbeatReply: Hashable, Sendable {
     public var storageIsLow: Bool
     /// How long this node, from the moment it handled the heartbeat, votes for nobody else; zero: it promises nothing.
     public var promiseNanoseconds: UInt64
+    /// This node's state at the index that the leader named, or at an earlier one if it is behind. The core ignores it.
+    public var state: StateMark
     public init(
         round: UInt64, featureLevelMax: UInt16 = 0, matched: LogIndex = .zero, hasNoRoom: Bool = false,
-        storageIsLow: Bool = false, promiseNanoseconds: UInt64 = 0
+        storageIsLow: Bool = false, promiseNanoseconds: UInt64 = 0, state: StateMark = .none
     ) {
+        self.state = state
         self.round = round
         self.featureLevelMax = featureLevelMax
         self.matched = matched

@@ -41,5 +41,7 @@ public struct NodeOptions: Sendable {
     public var snapshotRetryNanosecondsMax: UInt64 = 60_000_000_000
     /// A copy whose transfer broke off is kept this long, so that a peer that comes back goes on where it stopped.
     public var snapshotKeepNanoseconds: UInt64 = 300_000_000_000
+    /// How long a follower whose digest differs from the leader's waits for a majority to confirm either, before it stops.
+    public var disputeNanosecondsMax: UInt64 = 5_000_000_000
     public init() {}
 }

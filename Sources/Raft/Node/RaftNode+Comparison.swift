@@ -1,26 +1,85 @@
-/// Replicas check by themselves that they are equal: every heartbeat names the leader's state, and a follower that was in
-/// another one after the same entry stops.
+/// Replicas check that they are equal: every heartbeat carries the leader's digest, and every reply the follower's. The
+/// node that differs from a majority of the voters stops, whether it leads or follows. If no majority confirms either
+/// side in time, the follower stops, so that two different states are not served for long.
 ///
-/// Terms alone do not show every difference: nodes that were all put back from older copies use terms a second time, for
-/// other entries. This code must never compare states of different entries, or let a difference pass because it is
-/// small.
+/// Terms alone do not show every difference: a disk can change a row, and nodes that were all put back from older copies
+/// use terms a second time, for other entries. This code must never compare states of different entries, or let a
+/// difference pass because it is small.
 extension RaftNode {
-    /// Heartbeats come from leaders only.
+    /// Adds this node's digest to a heartbeat or to its reply.
     func withState(_ message: RaftMessage) -> RaftMessage {
-        guard case .heartbeat(var heartbeat) = message.body else { return message }
-        let applied = machine.appliedPosition()
-        heartbeat.state = StateMark(index: applied.position.index, digest: applied.digest)
         var message = message
-        message.body = .heartbeat(heartbeat)
+        switch message.body {
+        case .heartbeat(var heartbeat):
+            heartbeat.state = appliedMark
+            if comparison.enter(message.term) {
+                heartbeat.agreed = comparison.agreedIndex(
+                    leader: nodeID, applied: heartbeat.state.index, in: core.configuration)
+            }
+            message.body = .heartbeat(heartbeat)
+        case .heartbeatReply(var reply):
+            reply.state = comparison.reported
+            message.body = .heartbeatReply(reply)
+        default:
+            break
+        }
         return message
     }
 
-    /// True in every term: what was applied once is applied for ever.
-    func compare(_ theirs: StateMark, of message: RaftMessage) {
-        guard theirs.index > .zero, core.listens(to: message), let digest = machine.digest(at: theirs.index),
-            StateMark(index: theirs.index, digest: digest) != theirs
+    /// Runs on a follower.
+    func compare(_ heartbeat: Heartbeat, of message: RaftMessage) {
+        guard heartbeat.state.index > .zero, core.listens(to: message), comparison.enter(message.term) else { return }
+        let applied = machine.appliedPosition()
+        // Under load a follower is behind every heartbeat, so it compares an earlier one when it has caught up with it.
+        if let awaited = comparison.awaited, awaited.index <= applied.position.index {
+            comparison.awaited = nil
+            compare(awaited)
+        }
+        if heartbeat.state.index <= applied.position.index {
+            compare(heartbeat.state)
+        } else {
+            comparison.awaited = comparison.awaited ?? heartbeat.state
+            comparison.reported = StateMark(index: applied.position.index, digest: applied.digest)
+        }
+        guard let dispute = comparison.dispute else { return }
+        if dispute.index < applied.installed.index {
+            // A snapshot has replaced the state that differed.
+            comparison.dispute = nil
+        } else if heartbeat.agreed >= dispute.index {
+            end(.majorityDiffers(dispute.index), shownBy: message.from)
+        } else if clock.monotonicNanoseconds() - dispute.sinceNanoseconds >= options.disputeNanosecondsMax {
+            end(.stateDiffers(dispute.index), shownBy: message.from)
+        }
+    }
+
+    /// Runs on the leader.
+    func compare(_ reply: HeartbeatReply, of message: RaftMessage) {
+        guard message.term == core.currentTerm, core.listens(to: message), comparison.enter(message.term),
+            let own = mark(at: reply.state.index),
+            comparison.record(reply.state, of: message.from, own: own, in: core.configuration)
         else { return }
-        end(because: core.contradiction(.stateDiffers(theirs.index), shownBy: message.from))
+        end(.majorityDiffers(own.index), shownBy: message.from)
+    }
+
+    private func compare(_ leaders: StateMark) {
+        guard let own = mark(at: leaders.index) else { return }
+        comparison.reported = own
+        guard own != leaders, comparison.dispute == nil else { return }
+        comparison.dispute = (own.index, clock.monotonicNanoseconds())
+    }
+
+    private var appliedMark: StateMark {
+        let applied = machine.appliedPosition()
+        return StateMark(index: applied.position.index, digest: applied.digest)
+    }
+
+    private func mark(at index: LogIndex) -> StateMark? {
+        guard index > .zero, let digest = machine.digest(at: index) else { return nil }
+        return StateMark(index: index, digest: digest)
+    }
+
+    private func end(_ finding: Contradiction.Finding, shownBy peer: NodeID) {
+        end(because: core.contradiction(finding, shownBy: peer))
     }
 
     func end(because contradiction: Contradiction) {

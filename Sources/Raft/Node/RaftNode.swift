@@ -80,6 +80,7 @@ public final class RaftNode: @unchecked Sendable {
     var core: RaftCore
     var sender: SnapshotSender
     var receiver = SnapshotReceiver()
+    var comparison = StateComparison()
     var nextRoomNanoseconds: UInt64 = 0
     private var nextTidyNanoseconds: UInt64 = 0
     var commitAtSnapshotRefusal = LogIndex.zero
@@ -261,10 +262,12 @@ public final class RaftNode: @unchecked Sendable {
             received(reply, message)
         case .heartbeat(let heartbeat):
             spokeAsLeader = (message.from, message.term)
-            compare(heartbeat.state, of: message)
+            compare(heartbeat, of: message)
+        case .heartbeatReply(let reply):
+            compare(reply, of: message)
         case .append:
             spokeAsLeader = (message.from, message.term)
-        case .preVoteRequest, .preVoteReply, .voteRequest, .voteReply, .appendReply, .heartbeatReply, .forward,
+        case .preVoteRequest, .preVoteReply, .voteRequest, .voteReply, .appendReply, .forward,
             .forwardRefused, .readRequest, .readReply, .timeoutNow, .transferRequest:
             break
         }
@@ -374,7 +377,6 @@ public final class RaftNode: @unchecked Sendable {
             publishStatus()
         }
     }
-
 }
 
 /// The log writer and the applier, which the node owns, reach the node through this object. That is a reference cycle,

@@ -10,7 +10,7 @@ public struct Hello: Hashable, Sendable {
     /// Fixed first bytes: they tell this protocol from anything else that may connect to the port.
     public static let magic: [UInt8] = Array("MnemRaft".utf8)
     /// The newest version this build speaks; grows when messages change so that older nodes cannot read them.
-    public static let protocolVersion: UInt16 = 5
+    public static let protocolVersion: UInt16 = 6
     /// This build still speaks the version of the first release. Two nodes use the newest that both speak.
     public static let protocolVersionMin: UInt16 = 3
     /// What this build speaks.
@@ -131,7 +131,8 @@ public struct HandshakeRefusal: Hashable, Sendable, CustomStringConvertible {
         case .ownID: "\(from) has the same node id as this node"
         case .otherDirectory:
             "\(from) knows this node id with another data directory: what that directory held is what the cluster "
-                + "counts on. Start with that directory, or join as a new node with a new id. If this node is to "
+                + "counts on. Start with that directory. If it is lost, empty this one and join as a new node: "
+                + "mneme serve --join URL --replaces ID, without --node-id and --peer. If this node is to "
                 + "found a new cluster, one of its --peer addresses leads to another cluster"
         case .removed:
             "\(from) says that this node was removed from the cluster. Ids are never used twice: to take part again, "

@@ -43,12 +43,10 @@ extension MessageCodec {
             let round = try reader.uint64("heartbeat.round")
             let sent = LogIndex(try reader.uint64("heartbeat.sent"))
             var heartbeat = Heartbeat(commit: commit, round: round, sent: sent)
-            if layout >= 4 {
-                heartbeat.state.index = LogIndex(try reader.uint64("heartbeat.state"))
-                heartbeat.state.word = try reader.uint64("heartbeat.state")
-            }
+            if layout >= 4 { heartbeat.state = try stateMark(&reader, "heartbeat.state") }
+            if layout >= 5 { heartbeat.agreed = LogIndex(try reader.uint64("heartbeat.agreed")) }
             return .heartbeat(heartbeat)
-        case .heartbeatReply: return .heartbeatReply(try heartbeatReply(&reader))
+        case .heartbeatReply: return .heartbeatReply(try heartbeatReply(&reader, layout: layout))
         case .forward: return .forward(ForwardRequest(proposals: try proposals(&reader)))
         case .forwardRefused: return .forwardRefused(try forwardRefusal(&reader))
         case .readRequest: return .readRequest(ReadRequest(context: try reader.uint64("readRequest.context")))
@@ -76,7 +74,12 @@ extension MessageCodec {
         return VoteReply(granted: flags & 1 != 0, isRemoved: flags & 2 != 0)
     }
 
-    private static func heartbeatReply(_ reader: inout WireReader) throws(WireError) -> HeartbeatReply {
+    private static func stateMark(_ reader: inout WireReader, _ field: StaticString) throws(WireError) -> StateMark {
+        let index = LogIndex(try reader.uint64(field))
+        return StateMark(index: index, word: try reader.uint64(field))
+    }
+
+    private static func heartbeatReply(_ reader: inout WireReader, layout: UInt8) throws(WireError) -> HeartbeatReply {
         var reply = HeartbeatReply(round: try reader.uint64("heartbeatReply.round"))
         reply.featureLevelMax = try reader.uint16("heartbeatReply.featureLevelMax")
         reply.matched = LogIndex(try reader.uint64("heartbeatReply.matched"))
@@ -84,6 +87,7 @@ extension MessageCodec {
         reply.hasNoRoom = flags & 1 != 0
         reply.storageIsLow = flags & 2 != 0
         reply.promiseNanoseconds = try reader.uint64("heartbeatReply.promise")
+        if layout >= 5 { reply.state = try stateMark(&reader, "heartbeatReply.state") }
         return reply
     }
 

@@ -51,12 +51,11 @@ extension MessageCodec {
             writer.uint64(heartbeat.commit.rawValue)
             writer.uint64(heartbeat.round)
             writer.uint64(heartbeat.sent.rawValue)
-            if layout >= 4 {
-                writer.uint64(heartbeat.state.index.rawValue)
-                writer.uint64(heartbeat.state.word)
-            }
+            if layout >= 4 { encode(heartbeat.state, to: &writer) }
+            if layout >= 5 { writer.uint64(heartbeat.agreed.rawValue) }
         case .heartbeatReply(let reply):
             encode(reply, to: &writer)
+            if layout >= 5 { encode(reply.state, to: &writer) }
         case .forward(let request):
             writer.uint32(UInt32(request.proposals.count))
             for proposal in request.proposals {
@@ -100,6 +99,11 @@ extension MessageCodec {
         writer.uint64(reply.matched.rawValue)
         writer.uint8((reply.hasNoRoom ? 1 : 0) | (reply.storageIsLow ? 2 : 0))
         writer.uint64(reply.promiseNanoseconds)
+    }
+
+    private static func encode(_ state: StateMark, to writer: inout WireWriter) {
+        writer.uint64(state.index.rawValue)
+        writer.uint64(state.word)
     }
 
     private static func encode(_ position: LogPosition, to writer: inout WireWriter) {

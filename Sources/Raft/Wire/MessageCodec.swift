@@ -6,13 +6,17 @@
 
 public enum MessageCodec {
     /// The newest layout of the messages below.
-    public static let version: UInt8 = 4
+    public static let version: UInt8 = 5
     /// The oldest that is still read and, to a peer that knows no newer one, written.
     public static let versionMin: UInt8 = 3
 
-    /// The layout that two nodes use which agreed on a protocol version: the numbers go together.
+    /// The layout that two nodes use which agreed on a protocol version. Version 5 changed only the handshake.
     public static func layout(protocolVersion: UInt16) -> UInt8 {
-        UInt8(clamping: max(UInt16(versionMin), min(UInt16(version), protocolVersion)))
+        switch protocolVersion {
+        case ...3: versionMin
+        case 4, 5: 4
+        default: version
+        }
     }
     /// Longest snapshot digest that can be carried (SHA-256 has 32, SHA-512 has 64).
     public static let digestBytesMax = 64
@@ -112,8 +116,8 @@ public enum MessageCodec {
             case .matched: return 1 + 8
             case .conflict: return 1 + 8 + positionBytes + 8
             }
-        case .heartbeat: return layout < 4 ? 16 + 8 : 16 + 8 + 16
-        case .heartbeatReply: return 8 + 2 + 8 + 1 + 8
+        case .heartbeat: return 16 + 8 + (layout >= 4 ? 16 : 0) + (layout >= 5 ? 8 : 0)
+        case .heartbeatReply: return 8 + 2 + 8 + 1 + 8 + (layout >= 5 ? 16 : 0)
         case .forward(let request):
             var total = 4 + request.proposals.count * proposalFixedBytes
             for proposal in request.proposals { total += proposal.payload.count }

@@ -35,7 +35,7 @@ struct MessageCodecTests {
             body: .voteRequest(
                 VoteRequest(last: LogPosition(index: LogIndex(5), term: Term(0x0607)), isTransfer: true)))
         let zeros = [UInt8](repeating: 0, count: 7)
-        let start: [UInt8] = [3, 4] + [1] + zeros + [3, 2] + zeros.dropLast()
+        let start: [UInt8] = [3, 5] + [1] + zeros + [3, 2] + zeros.dropLast()
         let header: [UInt8] = start + [4] + zeros + [8, 9] + zeros.dropLast()
         let expected: [UInt8] = header + [5] + zeros + [7, 6] + zeros.dropLast() + [1]
         #expect(try MessageCodec.encode(message) == expected)
@@ -74,6 +74,24 @@ struct MessageCodecTests {
         #expect(bytes.count == 58)
         guard case .heartbeat(let heartbeat) = try MessageCodec.decode(bytes).body else { return }
         #expect(heartbeat.sent == LogIndex(3) && heartbeat.state == .none)
+    }
+
+    @Test("layout 4, which protocol versions 4 and 5 use, has no fields for the majority's digest")
+    func layoutWithoutMajority() throws {
+        #expect([5, 6].map { MessageCodec.layout(protocolVersion: $0) } == [4, 5])
+        let state = StateMark(index: LogIndex(8), word: 9)
+        let bodies: [(sent: MessageBody, received: MessageBody, bytes: Int)] = [
+            (
+                .heartbeat(Heartbeat(commit: .zero, round: 2, state: state, agreed: LogIndex(7))),
+                .heartbeat(Heartbeat(commit: .zero, round: 2, state: state)), 74
+            ),
+            (.heartbeatReply(HeartbeatReply(round: 2, state: state)), .heartbeatReply(HeartbeatReply(round: 2)), 61),
+        ]
+        for (sent, received, count) in bodies {
+            let message = RaftMessage(from: NodeID(1), to: NodeID(2), term: Term(3), body: sent)
+            let bytes = try MessageCodec.encode(message, layout: 4)
+            #expect(try bytes.count == count && MessageCodec.decode(bytes).body == received)
+        }
     }
 
     @Test("every truncation of a valid message is an error")

@@ -4,7 +4,7 @@
 /// same situation here and demands what a log in one order promises.
 
 public struct NamedCase: Sendable {
-    /// S1 to S24, and S14b.
+    /// S1 to S24 and S14b, or D1 to D6 for a damaged disk.
     public let number: String
     public let title: String
     /// What v0.6.3 does in this situation, in a few words.
@@ -30,5 +30,5 @@ public struct NamedCase: Sendable {
         self.play = play
     }
 
-    public static let all = updates + deletes + acknowledgements + catchingUp + operations + partitions
+    public static let all = updates + deletes + acknowledgements + catchingUp + operations + partitions + damage
 }

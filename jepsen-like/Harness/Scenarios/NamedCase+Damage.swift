@@ -1,0 +1,116 @@
+import ClusterTools
+import Foundation
+import JSON
+
+/// D1 to D6: one bit flips on one node of three. That node must stop, and the other two must keep serving.
+extension NamedCase {
+    private enum Damage: String, CaseIterable {
+        case database = "database"
+        case writeAheadFile = "write-ahead file"
+        /// The checksums are lost too, so only the comparison of digests can find it.
+        case uncheckedDatabase = "unchecked database"
+
+        var fileName: String { self == .writeAheadFile ? "state.db-wal" : "state.db" }
+        var exitCode: Int32 { self == .uncheckedDatabase ? 78 : 70 }
+        var logText: String { self == .uncheckedDatabase ? "other rows than a majority" : "/\(fileName), where" }
+    }
+
+    static let damage = Damage.allCases.enumerated().flatMap { index, damage in
+        ["leader", "follower"].enumerated().map { offset, role in
+            NamedCase(
+                "D\(2 * index + offset + 1)", "a bit flips in the \(role)'s \(damage.rawValue)", before: "not tried"
+            ) { stage async throws(CaseFailure) in
+                try await flipBit(stage, damage, leader: offset == 0 ? stage.a : stage.b)
+            }
+        }
+    }
+
+    private static let marker = "a-marker-that-is-in-one-memory-only"
+
+    /// Node A is the one that is damaged.
+    private static func flipBit(_ stage: CaseStage, _ damage: Damage, leader: CaseNode) async throws(CaseFailure) {
+        let victim = stage.a
+        let process = stage.mneme.nodes[victim.place]
+        // The padding puts the marker on an overflow page, which writes to other memories do not touch.
+        let padding = String(repeating: "x", count: 6_000)
+        let note = JSONValue.string(padding + marker + padding)
+        try await stage.lead(leader)
+        let id = try await leader.create("marked", ["metadata": ["note": note]])
+        try await stage.everywhere("the note", is: note) { await $0.memory(id, "metadata")["note"] ?? .null }
+        let path = try file(damage.fileName, in: stage.mneme.dataDirectory(of: victim.place))
+        if damage != .writeAheadFile { try await checkpoint(stage, database: path) }
+        if damage == .uncheckedDatabase {
+            try await stage.kill(victim)
+            try flipMarker(in: path)
+            try stage.provoked("the checksums are removed", unlink(path + "-sums") == 0)
+            try await stage.start(victim)
+        }
+        try await stage.lead(leader)
+        process.expectItsEnd()
+        if damage == .uncheckedDatabase {
+            try await stage.c.sendUntilKnown("PUT", "/api/v1/memories/\(id)", ["priority": 9], key: "priority").expect(
+                200)
+        } else {
+            try flipMarker(in: path)
+            // A write makes the readers drop their cached pages.
+            try await stage.c.storeUntilKnown("later", key: "later").expect(201)
+            let read = await victim.send("GET", "/api/v1/memories/\(id)")
+            if read.isSuccess {
+                guard read["memory"]["metadata"]?["note"] == note else { throw .broken("A served the damaged value") }
+                throw .unprovoked("A did not read the damaged page")
+            }
+        }
+        try await stage.eventually("a node stops") { () async throws(CaseFailure) in stage.running.count < 3 }
+        guard process.exit == .code(damage.exitCode), NodeLogs.count([damage.logText], in: process.logPath) > 0 else {
+            throw .broken("A did not stop with code \(damage.exitCode) and its reason\(NodeLogs.tail(process.logPath))")
+        }
+        for node in [stage.b, stage.c] {
+            try await node.storeUntilKnown("through \(node.name)", key: "through-\(node.name)").expect(201)
+        }
+        try await rebuild(victim, stage)
+        try await stage.everywhere("the note", is: note) { await $0.memory(id, "metadata")["note"] ?? .null }
+    }
+
+    /// Writes until the marker is in the database, and the write-ahead file has been restarted without it.
+    private static func checkpoint(_ stage: CaseStage, database: String) async throws(CaseFailure) {
+        func salt() -> Data? { FileManager.default.contents(atPath: database + "-wal")?.dropFirst(16).prefix(8) }
+        let first = salt()
+        // Checkpoints are due by compressed bytes, so the filler is random.
+        var dice = Dice(seed: 1)
+        let content = JSONValue.string((0..<3_000).map { _ in String(dice.next(), radix: 36) }.joined(separator: " "))
+        try await stage.until("A has made a checkpoint") { () async throws(CaseFailure) in
+            _ = try await stage.a.create("filler \(stage.bed.uniqueNumber())", ["content": content])
+            return salt() != first
+                && FileManager.default.contents(atPath: database)?.range(of: Data(marker.utf8)) != nil
+        }
+    }
+
+    /// Follows the advice in the node's last message.
+    private static func rebuild(_ node: CaseNode, _ stage: CaseStage) async throws(CaseFailure) {
+        try await CaseFailure.harness { () async throws(HarnessError) in try await stage.mneme.rebuild(node.place) }
+        try await stage.start(node)
+        try await stage.eventually("the rebuilt node has replaced the damaged one") { () async throws(CaseFailure) in
+            await stage.atOnce(stage.nodes) { await $0.value("/cluster/v1/members", "members", .stale) }
+                .allSatisfy { $0.arrayValue?.map { $0["id"] } == [2, 3, 4] }
+        }
+    }
+
+    private static func file(_ name: String, in directory: String) throws(CaseFailure) -> String {
+        guard let path = RunDirectory.files(below: directory).first(where: { $0.hasSuffix("/\(name)") }) else {
+            throw .unprovoked("there is no \(name) in \(directory)")
+        }
+        return path
+    }
+
+    /// Changes every copy of the marker in place, so that the node's other writes to the file are left alone.
+    private static func flipMarker(in path: String) throws(CaseFailure) {
+        let offsets = FileManager.default.contents(atPath: path)?.ranges(of: Data(marker.utf8)).map(\.lowerBound) ?? []
+        let descriptor = open(path, O_WRONLY | O_CLOEXEC)
+        guard descriptor >= 0 else { throw .unprovoked("cannot open \(path)") }
+        defer { close(descriptor) }
+        var flipped = UInt8(ascii: "a") ^ 2
+        guard !offsets.isEmpty, offsets.allSatisfy({ pwrite(descriptor, &flipped, 1, off_t($0)) == 1 }) else {
+            throw .unprovoked("cannot change the marker in \(path)")
+        }
+    }
+}
