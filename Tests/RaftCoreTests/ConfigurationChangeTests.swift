@@ -131,4 +131,48 @@ import Testing
         #expect(again == refined && again.featureLevel == 4 && again.member(NodeID(1))?.incarnation == 7)
         #expect(try Configuration.decode(again.encode()) == again)
     }
+
+    private func adding(_ ids: [UInt64], to configuration: Configuration) throws(MembershipProblem) -> Configuration {
+        try configuration.applying(MembershipChange(add: ids.map { Member(id: NodeID($0)) }))
+    }
+
+    @Test(arguments: [[[6], [5], [4]], [[9], [6], [4, 8], [5], [7]], [[7, 5], [9], [6]]] as [[[UInt64]]])
+    func `an id that was never used is taken in any order, and only once`(steps: [[UInt64]]) throws {
+        var configuration = voters(1, 2, 3).refining(incarnations: [], featureLevel: Configuration.skippedIDsLevel)
+        var used: Set<UInt64> = [1, 2, 3]
+        for ids in steps {
+            configuration = try adding(ids, to: configuration)
+            used.formUnion(ids)
+            // A joint change and a refinement must keep the skipped ids.
+            configuration = try configuration.applying(MembershipChange(promote: [NodeID(ids[0])])).leavingJoint()
+                .applying(MembershipChange(remove: [NodeID(ids[0])])).leavingJoint()
+                .refining(incarnations: [], featureLevel: 0)
+            #expect(try Configuration.decode(configuration.encode()) == configuration)
+            #expect(configuration.wasRemoved(NodeID(ids[0])))
+            #expect(throws: MembershipProblem.self) { try adding([ids[0]], to: configuration) }
+            for id in 1...10 as ClosedRange<UInt64> { #expect(configuration.isFree(NodeID(id)) != used.contains(id)) }
+        }
+    }
+
+    @Test func `below its feature level, skipping an id keeps the released encoding`() throws {
+        let before = voters(1, 2, 3).refining(incarnations: [], featureLevel: Configuration.skippedIDsLevel - 1)
+        let after = try adding([6], to: before)
+        #expect(after.encode()[0] == 2 && !after.isFree(NodeID(5)))
+    }
+
+    @Test func `skipped ids are bounded, and malformed ranges do not decode`() throws {
+        var configuration = voters(1).refining(incarnations: [], featureLevel: Configuration.skippedIDsLevel)
+        for id in stride(from: 3 as UInt64, to: 200, by: 2) {
+            configuration = try adding([id], to: configuration).applying(MembershipChange(remove: [NodeID(id)]))
+        }
+        #expect(try Configuration.decode(configuration.encode()).skipped.count == Configuration.membersMax)
+        let malformed: [[ClosedRange<UInt64>]] = [[0...0], [1...2], [8...9], [4...5, 2...2], [2...3, 4...5]]
+        for ranges in malformed {
+            let bytes = Configuration(
+                members: [Member(id: NodeID(1))], voters: [NodeID(1)], usedThrough: NodeID(9),
+                skipped: ranges.map { NodeID($0.lowerBound)...NodeID($0.upperBound) }
+            ).encode()
+            #expect(throws: ConfigurationDecodingError.self) { try Configuration.decode(bytes) }
+        }
+    }
 }

@@ -65,7 +65,8 @@ public enum MembershipProblem: Error, Hashable, Sendable, CustomStringConvertibl
         case .nothingToDo: "the change changes nothing"
         case .changeUnderWay: "another change of membership is under way"
         case .idUsedBefore(let id, let next):
-            "node id \(id.rawValue) was used before and ids are never used twice; the next free one is \(next.rawValue)"
+            "node id \(id.rawValue) is not free: it was used before, or was skipped by the founders or before feature "
+                + "level \(Configuration.skippedIDsLevel). The next free one is \(next.rawValue)"
         case .unknownMember(let id): "node \(id.rawValue) is not a member"
         case .notALearner(let id): "node \(id.rawValue) is not a learner"
         case .noVoterLeft: "the change would leave no voter"
@@ -83,7 +84,7 @@ extension Configuration {
     /// Leaves every id a successor.
     public static let nodeIDMax = NodeID(1 << 62)
 
-    /// The smallest id that was never used.
+    /// The id for a member that names none. Skipped ids are left to the nodes that hold their certificates.
     public var nextFreeID: NodeID { NodeID(usedThrough.rawValue &+ 1) }
 
     /// The configuration that `change` leads to: joint when voters change, else final at once.
@@ -113,7 +114,8 @@ extension Configuration {
         let votersChange = newVoters.sorted() != voters
         let result = Configuration(
             members: next, voters: newVoters, outgoing: votersChange ? voters : [],
-            usedThrough: usedThrough, featureLevel: featureLevel, identity: identity)
+            usedThrough: usedThrough, skipped: skippedIDs(adding: change.add.map(\.id)), featureLevel: featureLevel,
+            identity: identity)
         guard result != self else { throw .nothingToDo }
         return result
     }
@@ -124,7 +126,7 @@ extension Configuration {
         let gone = outgoing.filter { !voters.contains($0) }
         return Configuration(
             members: members.filter { !gone.contains($0.id) }, voters: voters, usedThrough: usedThrough,
-            featureLevel: featureLevel, identity: identity)
+            skipped: skipped, featureLevel: featureLevel, identity: identity)
     }
 
     /// The same voters with what the leader learned of its members: their directories and a feature level all can
@@ -137,7 +139,21 @@ extension Configuration {
         }
         return Configuration(
             members: next, voters: voters, outgoing: outgoing, usedThrough: usedThrough,
-            featureLevel: max(featureLevel, level), identity: identity)
+            skipped: skipped, featureLevel: max(featureLevel, level), identity: identity)
+    }
+
+    /// The ids that remain skipped once `ids` are members. If there are too many ranges, the lowest count as used.
+    private func skippedIDs(adding ids: [NodeID]) -> [ClosedRange<NodeID>] {
+        guard featureLevel >= Configuration.skippedIDsLevel else { return skipped }
+        var ranges = skipped
+        if let highest = ids.max(), highest > usedThrough { ranges.append(nextFreeID...highest) }
+        for id in ids {
+            guard let index = ranges.firstIndex(where: { $0.contains(id) }) else { continue }
+            let range = ranges.remove(at: index)
+            if id < range.upperBound { ranges.insert(NodeID(id.rawValue + 1)...range.upperBound, at: index) }
+            if id > range.lowerBound { ranges.insert(range.lowerBound...NodeID(id.rawValue - 1), at: index) }
+        }
+        return ranges.suffix(Configuration.membersMax)
     }
 
     private func check(_ change: MembershipChange) throws(MembershipProblem) {
@@ -146,11 +162,9 @@ extension Configuration {
             guard !named.contains(id) else { throw .namedTwice(id) }
             named.append(id)
         }
-        var previous = usedThrough
         for member in change.add.sorted(by: { $0.id < $1.id }) {
-            guard member.id > previous else { throw .idUsedBefore(member.id, next: nextFreeID) }
+            guard isFree(member.id) else { throw .idUsedBefore(member.id, next: nextFreeID) }
             guard member.id <= Configuration.nodeIDMax else { throw .idTooLarge(member.id) }
-            previous = member.id
             let bytes = member.address.utf8.count
             guard bytes <= Member.addressBytesMax else { throw .addressTooLong(member.id, bytes) }
             if let replaced = member.replaces, !isVoter(replaced) { throw .unknownMember(replaced) }

@@ -6,6 +6,8 @@
 /// (UInt16) · outgoing voters. Member: id (UInt64) · incarnation (UInt64) · priority (UInt8) · flags (UInt8, bit 0
 /// joining) · replaces (UInt64, 0 for none) · address length (UInt16) · address (UTF-8).
 /// A configuration with an identity has version 3, and the identity (UInt64, not 0) at its end.
+/// One with skipped ids has version 4, and ends with the identity (0 for none) · range count (UInt16, not 0) · first and
+/// last id of each range (UInt64 each).
 /// The decoder must never accept bytes it would not itself have written.
 
 public struct ConfigurationDecodingError: Error, Hashable, Sendable, CustomStringConvertible {
@@ -18,31 +20,35 @@ extension Configuration {
     public static let membersMax = 64
     private static let version: UInt8 = 2
     private static let identityVersion: UInt8 = 3
+    private static let skippedVersion: UInt8 = 4
 
     public func encode() -> [UInt8] {
         var writer = ConfigurationWriter()
-        writer.uint8(identity == 0 ? Configuration.version : Configuration.identityVersion)
+        let version = !skipped.isEmpty ? Self.skippedVersion : identity != 0 ? Self.identityVersion : Self.version
+        writer.uint8(version)
         writer.uint16(featureLevel)
         writer.node(usedThrough)
         writer.members(members)
         writer.nodes(voters)
         writer.nodes(outgoing)
-        if identity != 0 { writer.uint64(identity) }
+        if version >= Self.identityVersion { writer.uint64(identity) }
+        if version >= Self.skippedVersion { writer.ranges(skipped) }
         return writer.bytes
     }
 
     public static func decode(_ bytes: [UInt8]) throws(ConfigurationDecodingError) -> Configuration {
         var reader = ConfigurationReader(bytes, "configuration")
         let found = try reader.uint8("version")
-        guard found == version || found == identityVersion else { throw reader.problem("unknown version \(found)") }
+        guard (version...skippedVersion).contains(found) else { throw reader.problem("unknown version \(found)") }
         let featureLevel = try reader.uint16("feature level")
         let usedThrough = try reader.node("used through")
         let members = try reader.members("members")
         let voters = try reader.nodes("voters", isAscending: true)
         let outgoing = try reader.nodes("outgoing voters", isAscending: true)
-        let identity = found == identityVersion ? try reader.uint64("identity") : 0
+        let identity = found >= identityVersion ? try reader.uint64("identity") : 0
+        let skipped = found >= skippedVersion ? try reader.ranges("skipped ids") : []
         try reader.finish()
-        guard found == version || identity != 0 else { throw reader.problem("an identity of zero") }
+        guard found != identityVersion || identity != 0 else { throw reader.problem("an identity of zero") }
         guard !voters.isEmpty else { throw reader.problem("no voters") }
         for voter in voters + outgoing where !members.contains(where: { $0.id == voter }) {
             throw reader.problem("voter \(voter) is no member")
@@ -50,9 +56,13 @@ extension Configuration {
         guard let last = members.last, last.id <= usedThrough else {
             throw reader.problem("a member beyond \(usedThrough), the last id used")
         }
+        for range in skipped where range.upperBound >= usedThrough || members.contains(where: { range.contains($0.id) })
+        {
+            throw reader.problem("skipped ids from \(range.lowerBound) include a used one")
+        }
         return Configuration(
-            members: members, voters: voters, outgoing: outgoing, usedThrough: usedThrough, featureLevel: featureLevel,
-            identity: identity)
+            members: members, voters: voters, outgoing: outgoing, usedThrough: usedThrough, skipped: skipped,
+            featureLevel: featureLevel, identity: identity)
     }
 }
 

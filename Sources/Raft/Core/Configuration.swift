@@ -11,9 +11,11 @@ public struct Configuration: Hashable, Sendable {
     public private(set) var voters: [NodeID]
     /// The voters of before, while a joint change (thesis §4.3) is under way; empty otherwise.
     public private(set) var outgoing: [NodeID]
-    /// The highest id that was ever a member. Ids are never used twice, so an id up to here that is no member belongs
-    /// to a node that was removed, and a greater one to a node this configuration does not know yet.
+    /// The highest id that was ever a member. Ids are never used twice, so an id up to here that is neither a member
+    /// nor skipped belongs to a node that was removed, and any other to a node this configuration does not know yet.
     public private(set) var usedThrough: NodeID
+    /// Ids below `usedThrough` that were never used, as ascending ranges that do not touch.
+    public private(set) var skipped: [ClosedRange<NodeID>]
     /// What every member can read and apply; gates new kinds of entries and commands during a rolling upgrade.
     public private(set) var featureLevel: UInt16
     /// Tells this cluster from every other, whatever their names. A leader draws it, and once that entry is committed
@@ -22,6 +24,8 @@ public struct Configuration: Hashable, Sendable {
 
     /// Builds below this feature level cannot read a configuration that has an identity.
     public static let identityLevel: UInt16 = 4
+    /// Builds below this feature level cannot read skipped ids, so below it an id that is passed over counts as used.
+    public static let skippedIDsLevel: UInt16 = 8
 
     /// What a node holds that has not heard of its cluster yet: no members, no quorum, nobody may stand.
     public static let none = Configuration()
@@ -31,19 +35,21 @@ public struct Configuration: Hashable, Sendable {
         voters = []
         outgoing = []
         usedThrough = NodeID(0)
+        skipped = []
         featureLevel = 0
         identity = 0
     }
 
     public init(
         members: [Member], voters: [NodeID], outgoing: [NodeID] = [], usedThrough: NodeID = NodeID(0),
-        featureLevel: UInt16 = 0, identity: UInt64 = 0
+        skipped: [ClosedRange<NodeID>] = [], featureLevel: UInt16 = 0, identity: UInt64 = 0
     ) {
         precondition(!voters.isEmpty, "invariant 11: a configuration has at least one voter")
         self.members = members.sorted { $0.id < $1.id }
         self.voters = Configuration.normalised(voters)
         self.outgoing = Configuration.normalised(outgoing)
         self.usedThrough = max(usedThrough, self.members.last?.id ?? NodeID(0))
+        self.skipped = skipped
         self.featureLevel = featureLevel
         self.identity = identity
         var previous: NodeID?
@@ -93,7 +99,9 @@ public struct Configuration: Hashable, Sendable {
     /// Votes in one of the halves.
     public func isVoter(_ id: NodeID) -> Bool { voters.contains(id) || outgoing.contains(id) }
     /// Was a member once and is none now.
-    public func wasRemoved(_ id: NodeID) -> Bool { id <= usedThrough && !isMember(id) }
+    public func wasRemoved(_ id: NodeID) -> Bool { !isMember(id) && !isFree(id) }
+    /// Whether a new member may take this id.
+    public func isFree(_ id: NodeID) -> Bool { id > usedThrough || skipped.contains { $0.contains(id) } }
 
     /// The same with an identity made from `seed`, if it has none yet and all members can read one.
     func identified(seed: UInt64) -> Configuration {

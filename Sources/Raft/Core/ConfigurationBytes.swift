@@ -18,6 +18,13 @@ struct ConfigurationWriter {
         uint16(UInt16(truncatingIfNeeded: nodes.count))
         for node in nodes { self.node(node) }
     }
+    mutating func ranges(_ ranges: [ClosedRange<NodeID>]) {
+        uint16(UInt16(truncatingIfNeeded: ranges.count))
+        for range in ranges {
+            node(range.lowerBound)
+            node(range.upperBound)
+        }
+    }
     mutating func members(_ members: [Member]) {
         uint16(UInt16(truncatingIfNeeded: members.count))
         for member in members {
@@ -70,6 +77,21 @@ struct ConfigurationReader {
             nodes.append(node)
         }
         return nodes
+    }
+
+    /// At least one range; they ascend, and an id lies between any two.
+    mutating func ranges(_ field: String) throws(ConfigurationDecodingError) -> [ClosedRange<NodeID>] {
+        var ranges: [ClosedRange<NodeID>] = []
+        for _ in 0..<(try count(field)) {
+            let first = try node(field)
+            let last = try node(field)
+            guard first.rawValue > 0, first <= last,
+                ranges.last.map({ $0.upperBound.rawValue < first.rawValue - 1 }) ?? true
+            else { throw problem("\(field) not ascending at \(first)") }
+            ranges.append(first...last)
+        }
+        guard !ranges.isEmpty else { throw problem("no \(field)") }
+        return ranges
     }
 
     mutating func members(_ field: String) throws(ConfigurationDecodingError) -> [Member] {

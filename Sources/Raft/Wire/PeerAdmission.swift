@@ -110,7 +110,7 @@ public struct PeerAdmission: Hashable, Sendable {
 
     /// Why `peer` of this cluster, speaking from the data directory `incarnation`, is refused; nil when it is not.
     ///
-    /// Ids are never used twice: one that was used and is no member's belongs to a node that was removed, and a higher
+    /// Ids are never used twice: one that was used and is no member's belongs to a node that was removed, and a free
     /// one to a node whose admission this node has not heard of yet. The latter must be let in: it may lead.
     public func refusal(of peer: NodeID, incarnation: UInt64) -> HandshakeRefusal.Reason? {
         if peer.rawValue == 0 { return .unknownNode }

@@ -111,7 +111,7 @@ struct DataDirectory {
         let strangers = wanted.members.filter { !replicated.isMember(NodeID($0.id)) }
         let isAlone = replicated.hasQuorum { $0 == identity.nodeID }
         // Alone it decides who is a member, so nobody can have added one that it has not heard of.
-        if let stranger = strangers.first(where: { NodeID($0.id) > replicated.usedThrough }), isAlone {
+        if let stranger = strangers.first(where: { replicated.isFree(NodeID($0.id)) }), isAlone {
             throw Problem(
                 description: "--peer names node \(stranger.id), which never was a member of this cluster; --peer only "
                     + "founds a cluster. Start node \(stranger.id) with --join and this one without --peer")

@@ -128,8 +128,8 @@ struct RunningParts {
         }
         return Configuration(
             members: members, voters: configuration.voters, outgoing: configuration.outgoing,
-            usedThrough: configuration.usedThrough, featureLevel: configuration.featureLevel,
-            identity: configuration.identity)
+            usedThrough: configuration.usedThrough, skipped: configuration.skipped,
+            featureLevel: configuration.featureLevel, identity: configuration.identity)
     }
 
     func makeService(_ node: RaftNode, _ ending: EndSignal) -> MemoryCluster {

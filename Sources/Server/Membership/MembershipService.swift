@@ -109,7 +109,7 @@ struct MembershipService: ClusterService {
         _ plan: ResolvedPlan, in configuration: Configuration
     ) throws(ClusterRefusal) -> String? {
         for (member, id) in zip(plan.change.add, plan.change.add.map(\.id.rawValue)) {
-            guard configuration.usedThrough >= member.id else { return "node \(id) is being added" }
+            guard !configuration.isFree(member.id) else { return "node \(id) is being added" }
             guard configuration.isMember(member.id) else { throw .conflict("node \(id) was removed again meanwhile") }
             if member.isJoining, !configuration.voters.contains(member.id) {
                 return "node \(id) is a learner and becomes a voter as soon as it has caught up"
