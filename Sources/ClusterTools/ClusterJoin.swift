@@ -37,7 +37,7 @@ public struct ClusterJoin: Sendable {
         }
 
         /// The best evidence that there is decides.
-        func doubt(about cluster: ClusterMembers) -> String? {
+        public func doubt(about cluster: ClusterMembers) -> String? {
             if identity != 0 {
                 return cluster.identity.flatMap { UInt64($0, radix: 16) } == identity ? nil : "has another identity"
             }

@@ -42,7 +42,8 @@ public struct ClusterStatusView: Sendable {
             }
         }
         let tls = TransportText.section(sights.compactMap(\.report))
-        return table.text + otherMembers + storage + model + tls + peers + keys + clusterWarning
+        let problem = clusterProblem.map { "\nERROR: \($0.escapedLine)" } ?? ""
+        return table.text + otherMembers + storage + model + tls + peers + keys + problem
     }
 
     /// What each node keeps on its disk, and what waits there. Nodes of earlier builds do not say.
@@ -100,15 +101,9 @@ public struct ClusterStatusView: Sendable {
         return "\n\n" + table.text
     }
 
-    /// Empty while all nodes that answer are of one cluster.
-    private var clusterWarning: String {
-        var names: [String] = []
-        for sight in sights {
-            guard let name = sight.report?.clusterID, !names.contains(name) else { continue }
-            names.append(name)
-        }
-        guard names.count > 1 else { return "" }
-        return "\nWARNING: these endpoints belong to different clusters: \(names.joined(separator: ", ").escapedLine)"
+    /// Set when the nodes that answer are of different clusters.
+    public var clusterProblem: String? {
+        MixedClusters.problem(sights.compactMap(\.report)).map { "\($0); \(MixedClusters.advice)" }
     }
 
     public var json: JSONValue {
@@ -120,7 +115,8 @@ public struct ClusterStatusView: Sendable {
                 ["endpoint": .string(endpoint.description), "reachable": false, "reason": .string(reason)]
             }
         }
-        return ["nodes": .array(nodes)]
+        guard let clusterProblem else { return ["nodes": .array(nodes)] }
+        return ["error": .string(clusterProblem), "nodes": .array(nodes)]
     }
 
     private static func bytes(_ count: UInt64) -> String {

@@ -31,6 +31,10 @@ public struct DigestComparison: Sendable {
 
     /// - Parameter content: compare the tables too, for which the nodes must stand still for a moment.
     public func run(content: Bool) async throws(ToolError) -> Report {
+        let sights = await ClusterWatcher(endpoints: client.endpoints).look()
+        if let problem = ClusterStatusView(endpoints: client.endpoints, sights: sights).clusterProblem {
+            return Report(differences: [problem])
+        }
         try await requireAllMembers()
         var report = Report()
         let deadline = ContinuousClock.now + limit

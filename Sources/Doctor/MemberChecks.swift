@@ -9,14 +9,7 @@ enum MemberChecks {
 
     /// - Parameter reports: not empty.
     static func findings(_ reports: [NodeReport], ownVersion: String) -> [Finding] {
-        let names = Set(reports.map(\.clusterID)).sorted()
-        guard names.count == 1 else {
-            return [
-                .problem(
-                    .cluster, "the endpoints belong to different clusters: \(names.joined(separator: ", "))",
-                    "give --endpoints of one cluster; clients that have these write to either")
-            ]
-        }
+        if let problem = MixedClusters.problem(reports) { return [.problem(.cluster, problem, MixedClusters.advice)] }
         return members(reports) + digests(reports) + [versions(reports, own: ownVersion)]
     }
 

@@ -74,6 +74,8 @@ public enum ServiceError: Error, Hashable, Sendable {
 public struct NodeStatus: Sendable {
     public var nodeID: UInt64
     public var clusterID: String
+    /// Distinguishes clusters of the same name; zero while this node knows none.
+    public var clusterIdentity: UInt64 = 0
     public var role: String
     public var term: UInt64
     public var leaderID: UInt64?

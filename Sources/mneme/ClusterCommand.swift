@@ -70,7 +70,8 @@ struct ClusterStatusCommand: AsyncParsableCommand {
             mneme cluster status --json
 
             LAG is how many committed entries a node has yet to apply. MEMBER is its place in the cluster; members whose
-            nodes are not among the endpoints are listed below. Exit code 1 when no node knows a leader.
+            nodes are not among the endpoints are listed below. Exit code 1 when no node knows a leader, or when
+            the endpoints belong to different clusters.
             """)
 
     @Flag(name: .shortAndLong, help: "Again every second, until Ctrl-C.")
@@ -90,7 +91,7 @@ struct ClusterStatusCommand: AsyncParsableCommand {
                 Console.write(styled: prefix + view.table.escapedBlock + "\n")
             }
             guard watch, Console.outputFailure == nil else {
-                if !view.hasLeader { throw ExitCode(ExitStatus.failure) }
+                if !view.hasLeader || view.clusterProblem != nil { throw ExitCode(ExitStatus.failure) }
                 return
             }
             try await Task.sleep(for: .seconds(1))

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Client
 import ClusterTools
+import Foundation
 import Logging
 import Server
 
@@ -116,7 +117,9 @@ struct ServeCommand: AsyncParsableCommand {
         try ChosenFailpoint.choose()
         #endif
         let door = try keys.options()
-        var configuration = try await identified()
+        var logger = NodeOutput.logger(label: "mneme")
+        logger.logLevel = Logger.Level(rawValue: logLevel) ?? .info
+        var (configuration, joinCheck) = try await identified(logger: logger)
         configuration.door = door
         configuration.leaseReads = leaseReads
         configuration.collectSeconds = gcInterval
@@ -133,8 +136,14 @@ struct ServeCommand: AsyncParsableCommand {
         configuration.heartbeatMilliseconds = max(10, electionTimeoutMs / 10)
         adjust(&configuration)
         if exitWithParent { ParentWatch.endWithParent() }
-        var logger = NodeOutput.logger(label: "mneme")
-        logger.logLevel = Logger.Level(rawValue: logLevel) ?? .info
+        let joinMonitor = Task { [check = joinCheck.take(), logger] in
+            guard let check, let other = await check.waitForRestoredCluster() else { return }
+            // No orderly stop, so that no further write is acknowledged.
+            logger.critical("stopping at once: \(check.refusal(other))")
+            NodeOutput.drain()
+            _exit(ServeCommand.notTaken)
+        }
+        defer { joinMonitor.cancel() }
         let end: NodeEnd
         do {
             end = try await NodeServer(configuration: configuration, logger: logger).run()
@@ -148,7 +157,8 @@ struct ServeCommand: AsyncParsableCommand {
     private static let notTaken: Int32 = 78
 
     /// Who this node is: what its directory says, what the cluster it joins says, or what the flags say.
-    private func identified() async throws -> ServeConfiguration {
+    /// - Returns: also the check of `--join` against an existing directory, which goes on while the node runs.
+    private func identified(logger: Logger) async throws -> (ServeConfiguration, JoinCheck?) {
         var flags = ServeFlags(
             dataDirectory: dataDirectory, host: host, port: port, nodeID: nodeID, clusterName: clusterID, peers: peers,
             raftPort: raftPort, advertise: advertise)
@@ -156,20 +166,48 @@ struct ServeCommand: AsyncParsableCommand {
         transport.fill(&flags)
         do {
             var founding = try ServeConfiguration.founding(of: flags)
+            var check = founding.flatMap { joinCheck(flags, $0, logger: logger) }
+            var unused: ExistingDirectory?
+            if let other = await check?.findOtherCluster(), let failed = check.take() {
+                guard failed.directory.isUnusedFounder else {
+                    ProcessLife.end(ServeCommand.notTaken, saying: "Error: \(failed.refusal(other))")
+                }
+                _ = try SetAsideCheck.run(dataDirectory)
+                unused = failed.directory
+                founding = nil
+            }
             if founding == nil { try flags.takeNumberOfCertificate() }
             if founding == nil, let join { founding = try await joined(flags, join) }
-            return try ServeConfiguration(flags: flags, founding: founding)
+            if let path = try unused?.setAside() {
+                logger.notice("\(dataDirectory) held a founder that never took part in a cluster; it is now \(path)")
+            }
+            return (try ServeConfiguration(flags: flags, founding: founding), check)
         } catch let problem as ServeConfiguration.Problem {
             if problem.isUsage { throw ValidationError(problem.description) }
             throw ServeFailure(message: problem.description)
         }
     }
 
+    private func joinEndpoints(_ flags: ServeFlags, _ join: String) throws -> [Endpoint] {
+        let trust = ClientTrust.ofEnvironment ?? flags.certificates.map(ClientTrust.directory)
+        return try Endpoint.list(parsing: join, trust: trust)
+    }
+
+    private func joinCheck(_ flags: ServeFlags, _ founding: Founding, logger: Logger) -> JoinCheck? {
+        guard let join else { return nil }
+        do {
+            let endpoints = try joinEndpoints(flags, join)
+            return JoinCheck(path: dataDirectory, founding: founding, endpoints: endpoints, logger: logger)
+        } catch {
+            logger.warning("cannot check which cluster --join leads to: \(error)")
+            return nil
+        }
+    }
+
     private func joined(_ flags: ServeFlags, _ join: String) async throws -> Founding {
         let address = try flags.joinAddress()
         let endpoints: [Endpoint]
-        let trust = ClientTrust.ofEnvironment ?? flags.certificates.map(ClientTrust.directory)
-        do { endpoints = try Endpoint.list(parsing: join, trust: trust) } catch {
+        do { endpoints = try joinEndpoints(flags, join) } catch {
             throw ValidationError("--join: \(error)")
         }
         let ticket: ClusterJoin.Ticket

@@ -4,7 +4,9 @@ tests:
   - interval: 1m
     input_series:
       - {series: 'up{job="mneme", instance="a"}', values: 1x60}
-      - {series: 'mneme_build_info{job="mneme", instance="a"}', values: 1x60}
+      - {series: 'mneme_build_info{job="mneme", instance="a", cluster_id="m"}', values: 1x60}
+      - {series: 'mneme_build_info{job="mneme", instance="b", cluster_id="m", cluster_identity="1"}', values: 1x60}
+      - {series: 'mneme_build_info{job="mneme-other", instance="c", cluster_id="n", cluster_identity="2"}', values: 1x60}
       - {series: 'mneme_raft_is_leader{job="mneme", instance="b"}', values: 1x60}
       - {series: 'mneme_raft_has_leader{job="mneme", instance="a"}', values: 1x60}
       - {series: 'mneme_raft_is_leader{job="mneme-other", instance="c"}', values: 1x60}
@@ -40,7 +42,10 @@ tests:
   - interval: 1m
     input_series:
       - {series: 'up{job="mneme", instance="a"}', values: 0x60}
-      - {series: 'mneme_build_info{job="mneme", instance="a"}', values: 1x60}
+      - {series: 'mneme_build_info{job="mneme", instance="a", cluster_id="m"}', values: 1x60}
+      - {series: 'mneme_build_info{job="mneme", instance="b", cluster_id="m.1"}', values: 1x60}
+      - {series: 'mneme_build_info{job="mneme-other", instance="c", cluster_id="n", cluster_identity="2"}', values: 1x60}
+      - {series: 'mneme_build_info{job="mneme-other", instance="d", cluster_id="n", cluster_identity="3"}', values: 1x60}
       - {series: 'mneme_raft_is_leader{job="mneme", instance="b"}', values: 1x60}
       - {series: 'mneme_raft_has_leader{job="mneme", instance="a"}', values: 0x60}
       - {series: 'mneme_raft_is_leader{job="mneme-other", instance="c"}', values: 0x60}
@@ -74,6 +79,7 @@ tests:
         eval_time: 55m
         exp_samples:
           - {labels: '{alertname="MnemeNoLeader"}', value: 1}
+          - {labels: '{alertname="MnemeTwoClusters"}', value: 2}
           - {labels: '{alertname="MnemeNodeDown"}', value: 1}
           - {labels: '{alertname="MnemeNodeCutOff"}', value: 1}
           - {labels: '{alertname="MnemeFollowerSilent"}', value: 1}

@@ -10,6 +10,14 @@ groups:
           summary: "No node of {{ $labels.job }} leads, so it takes no writes."
           description: "Bring a majority of the nodes back; mneme cluster status shows who is missing."
 
+      - alert: MnemeTwoClusters
+        expr: count by (job) (count by (job, cluster_id) (mneme_build_info)) > 1 or count by (job) (count by (job, cluster_identity) (mneme_build_info{cluster_identity!=""})) > 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The nodes of {{ $labels.job }} belong to different clusters, and clients may write to either."
+          description: "mneme cluster status names them. After a restore, stop the nodes of the former cluster for good."
+
       - alert: MnemeNodeDown
         expr: up{job=~"mneme.*"} == 0
         for: 2m

@@ -100,7 +100,7 @@ enum MembershipRoutes {
     }
 
     /// Zero stands for a number that is not known yet, and becomes null.
-    private static func hexadecimal(_ number: UInt64) -> JSONValue {
+    static func hexadecimal(_ number: UInt64) -> JSONValue {
         let digits = String(number, radix: 16)
         return number == 0 ? .null : .string(String(repeating: "0", count: 16 - digits.count) + digits)
     }

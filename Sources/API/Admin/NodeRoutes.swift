@@ -23,6 +23,7 @@ enum NodeRoutes {
         let body: JSONValue = [
             "applied_index": .number(status.appliedIndex), "clock": document(status.clock),
             "cluster_id": .string(status.clusterID),
+            "cluster_identity": MembershipRoutes.hexadecimal(status.clusterIdentity),
             "commit_index": .number(status.commitIndex), "digest": .string(status.digest),
             "elections": .array(status.leaders.elections.map(\.document)),
             "leader_state": status.leaders.state?.document ?? .null,

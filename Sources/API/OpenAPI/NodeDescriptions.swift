@@ -62,7 +62,7 @@ enum NodeDescriptions {
         "last_index": .count, "digest": .text, "log_bytes": .count, "uptime_ms": .count,
         "peers": .list(ClusterDescriptions.member), "keys": KeyDescriptions.standing, "storage": storage.orNull,
         "vectors": vectors.orNull, "tls": tls.orNull, "elections": .list(election), "leader_state": leaderState.orNull,
-        "version?": .text, "model?": model,
+        "version?": .text, "cluster_identity?": .text.orNull, "model?": model,
         "clock": ["error_ms": .integer, "disputed": .flag, "agreed_seconds_ago": .count.orNull],
         "federation": Shape.object(["quorum_writes": .count, "peers": .list(peer)]).orNull,
     ]).named("NodeStatus")

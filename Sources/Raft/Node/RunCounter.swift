@@ -59,7 +59,7 @@ public enum RunCounter {
     }
 
     /// Whether nothing was ever written to the log in this directory, beyond founding it.
-    static func isUnused(_ disk: any Disk) throws(DiskError) -> Bool {
+    public static func isUnused(_ disk: any Disk) throws(DiskError) -> Bool {
         for segment in try disk.list() where SegmentHeader.isSegmentName(segment) {
             let file = try disk.open(segment, mode: .readOnly)
             defer { file.close() }

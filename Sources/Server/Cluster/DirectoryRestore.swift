@@ -144,15 +144,17 @@ public struct DirectoryRestore {
     static func uniqueName(from name: String, random: UInt64) -> String {
         let digits = String(random, radix: 16)
         let mark = String(repeating: "0", count: markCharacters - digits.count) + digits
-        var base = name
-        // One that was restored before has such a mark already.
-        if let dot = name.lastIndex(of: "."), name[dot...].count == markCharacters + 1,
-            name[dot...].dropFirst().allSatisfy({ $0.isHexDigit && !$0.isUppercase })
-        {
-            base = String(name[..<dot])
-        }
+        var base = baseName(of: name)
         while base.utf8.count > ServeFlags.clusterNameBytesMax - markCharacters - 1 { base.removeLast() }
         return "\(base).\(mark)"
+    }
+
+    /// The name without the mark that an earlier restore added.
+    static func baseName(of name: String) -> String {
+        guard let dot = name.lastIndex(of: "."), name[dot...].count == markCharacters + 1,
+            name[dot...].dropFirst().allSatisfy({ $0.isHexDigit && !$0.isUppercase })
+        else { return name }
+        return String(name[..<dot])
     }
     private static let markCharacters = 16
 }

@@ -21,8 +21,9 @@ enum HealthMetrics {
         }
 
         text.family("mneme_build_info", .gauge, "Always 1; the labels name the build and the cluster.")
-        text.sample(
-            "mneme_build_info", labels: node + [("cluster_id", status.clusterID), ("version", Offer.productVersion)], 1)
+        let identity = status.clusterIdentity == 0 ? "" : String(format: "%016llx", status.clusterIdentity)
+        let cluster = [("cluster_id", status.clusterID), ("cluster_identity", identity)]
+        text.sample("mneme_build_info", labels: node + cluster + [("version", Offer.productVersion)], 1)
         gauge("clock_disputed", "1 while no majority agrees on the time.", status.clock.isDisputed ? 1 : 0)
         gauge(
             "clock_offset_seconds", "How far this machine's clock is ahead of the cluster's.",

@@ -321,6 +321,7 @@ final class MemoryCluster: MemoryService {
             digest: hexadecimal(applied.digest), logBytes: node.gauges.current.logBytes,
             uptimeMilliseconds: (facts.clock.monotonicNanoseconds() - facts.startedNanoseconds) / 1_000_000,
             membership: ownRole ?? (core.configuration.wasRemoved(own) ? "removed" : "unknown"), members: view.members)
+        status.clusterIdentity = view.identity
         status.storage = await facts.storage.report(node.gauges)
         status.transport = await facts.certificates.report(facts.transport)
         status.leaders = facts.leaders.report(leaderID: status.leaderID, digests: store.recentDigests())
