@@ -135,7 +135,7 @@ import Testing
             _ = try real.cluster.start(away)
             try #require(await real.cluster.exited(leader, within: .seconds(30)) == .code(70))
             let log = try Storage.text(member.logPath)
-            #expect(log.contains("page \(offset / 4_096 + 1) in \(path)"), "\(log)")
+            #expect(log.contains("page \(offset / 4_096 + 1) at byte \(offset / 4_096 * 4_096) in \(path)"), "\(log)")
             try await real.untilServing([away])
             try await real.until("the third node brings it up") {
                 try await real.client.status(of: away).appliedIndex > 30
