@@ -30,7 +30,7 @@ struct FederatedService<Base: MemoryService>: MemoryService {
     func featureLevel() -> UInt16 { base.featureLevel() }
     func keyRing() -> KeyRing { base.keyRing() }
     func recentDigests() -> [RecentDigests.Entry] { base.recentDigests() }
-    func enqueueTouch(ids: [String]) { base.enqueueTouch(ids: ids) }
+    func enqueueTouch(ids: [String], by recaller: Recaller) { base.enqueueTouch(ids: ids, by: recaller) }
     func readBarrier(
         _ consistency: Consistency, timeoutMilliseconds: Int
     ) async throws(ServiceError) -> ReadStamp {

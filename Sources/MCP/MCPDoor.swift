@@ -4,17 +4,15 @@ import Forms
 import HTTP
 import JSON
 import Operations
-import Synchronization
 
 public final class MCPDoor: Sendable {
     public static let path = "/mcp"
     public static let messageBytesMax = APIRequest.bodyBytesMax
-    private static let listenersMax = 256
     /// Proxies close a stream that is silent for a minute.
     private static let heartbeat = Duration.seconds(15)
 
     private let operations: MemoryOperations
-    private let listenerCount = Atomic(0)
+    private let listeners = ListenerSlots()
 
     public init(_ operations: MemoryOperations) { self.operations = operations }
 
@@ -105,14 +103,11 @@ public final class MCPDoor: Sendable {
         let (notices, resources) = (try Notices(request), ResourceReads(operations: operations, caller: caller))
         // The position is taken before the acknowledgement, so that nothing that follows it is missed.
         let start = try await resources.updated([], after: nil).last
-        guard listenerCount.load(ordering: .relaxed) < Self.listenersMax else {
-            throw CallFailure("a node has at most \(Self.listenersMax) listeners", outcome: .unavailable)
-        }
+        let slot = try listeners.take(for: caller.name ?? "")
         let headers = [("content-type", "text/event-stream"), ("x-accel-buffering", "no")]
         var response = APIResponse(status: 200, headers: APIHeaders(headers), body: Self.event(notices.acknowledgement))
-        response.stream = { [self] body in
-            listenerCount.add(1, ordering: .relaxed)
-            defer { listenerCount.subtract(1, ordering: .relaxed) }
+        response.stream = { body in
+            defer { withExtendedLifetime(slot) {} }
             var (position, lastBeat) = (start, ContinuousClock.now)
             while !notices.uris.isEmpty, client?.isEnding != true, client?.hasLeft != true {
                 try await Task.sleep(for: Notices.interval)

@@ -92,11 +92,13 @@ public final class MemoryOperations: Sendable {
         _ body: @escaping Read<Value>
     ) async throws(OperationError) -> Stamped<Value> {
         let (position, namespaces) = (caller.asAgent, caller.readable)
+        let agentID = caller.permit?.key.agentID
         try check(position.flatMap(Validation.namespace), of: "as_agent")
         let stamping: Read<Stamped<Value>> = { (reader) throws(StoreError) in
             var stamp = barrier ?? StateStamp(appliedIndex: 0)
             stamp.appliedIndex = reader.appliedIndex
-            return Stamped(value: try body(reader.looking(from: position).confined(to: namespaces)), stamp: stamp)
+            let confined = reader.looking(from: position).confined(to: namespaces, agentID: agentID)
+            return Stamped(value: try body(confined), stamp: stamp)
         }
         let result: Stamped<Value>
         do throws(ServiceError) {

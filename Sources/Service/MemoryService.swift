@@ -148,7 +148,7 @@ public protocol MemoryService: Sendable {
     /// What this node's state was after each of the last entries.
     func recentDigests() -> [RecentDigests.Entry]
     /// Proposes recall bookkeeping without waiting; dropped when there is no leader or too much is queued.
-    func enqueueTouch(ids: [String])
+    func enqueueTouch(ids: [String], by recaller: Recaller)
     /// Waits until a local read is as fresh as `consistency` asks.
     func readBarrier(_ consistency: Consistency, timeoutMilliseconds: Int) async throws(ServiceError) -> ReadStamp
     /// Runs `body` on a read-only snapshot of the local store, off the event loops. It may be begun twice, so it must

@@ -102,7 +102,7 @@ struct WebhookQueue: Sendable {
         }
         var failingCount = running.keys.count { lines[$0]?.isFailing ?? false }
         var due: [Due] = []
-        for each in ordered {
+        for each in alternatingAgents(ordered) {
             guard running.count < Self.runningMax else { break }
             let id = each.subscription.id
             if lines[id]?.isFailing ?? false {
@@ -115,6 +115,17 @@ struct WebhookQueue: Sendable {
             due.append(each)
         }
         return due
+    }
+
+    /// Puts the agents with the fewest deliveries under way first, so that one with many subscriptions delays no other.
+    private func alternatingAgents(_ ordered: [Due]) -> [Due] {
+        var counts: [String: Int] = [:]
+        for id in running.keys { counts[lines[id]?.subscription.createdBy ?? "", default: 0] += 1 }
+        let ranks: [Int] = ordered.map { due in
+            counts[due.subscription.createdBy, default: 0] += 1
+            return counts[due.subscription.createdBy, default: 0]
+        }
+        return ordered.indices.sorted { (ranks[$0], $0) < (ranks[$1], $1) }.map { ordered[$0] }
     }
 
     /// - Parameter random: a number up to its argument.

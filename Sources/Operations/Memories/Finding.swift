@@ -60,7 +60,7 @@ extension MemoryOperations {
         // Being recalled marks a message as read, which only its receiver can do.
         let inbox = caller.looking(from: asked.asAgent).ownInbox(naming: asked.namespace)
         let used = answer.hits.map(\.memory).filter { !MessageRow.isInbox($0.namespace) || $0.namespace == inbox }
-        if touches, !used.isEmpty { service.enqueueTouch(ids: used.map(\.id)) }
+        if touches, !used.isEmpty { service.enqueueTouch(ids: used.map(\.id), by: recaller(caller)) }
         return found.with(answer)
     }
 

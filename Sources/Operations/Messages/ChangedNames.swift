@@ -37,7 +37,13 @@ extension MemoryOperations {
             var names = ChangedNames(last: page.last)
             // A position from the future belongs to a store that was replaced.
             names.isIncomplete = page.hasGap || page.changes.count == Self.changesMax || position ?? 0 > page.last
-            for change in page.changes { if let seen = try reader.confined(change) { names.add(seen) } }
+            for change in page.changes {
+                if let seen = try reader.confined(change) {
+                    names.add(seen)
+                } else {
+                    names.standards.formUnion(try reader.standards(affectedBy: change))
+                }
+            }
             return names
         }
     }
@@ -47,7 +53,7 @@ extension MemoryOperations {
             var names: [String] = []
             while true {
                 let page = try reader.standardBindings(after: names.last ?? "", limit: PageLimits.rowsMax)
-                if page.isEmpty { return names.filter(reader.reaches) }
+                if page.isEmpty { return try reader.withVisibleStandard(names) }
                 names += page.map(\.namespace)
             }
         }

@@ -144,12 +144,22 @@ extension MemoryOperations {
     }
 
     func credential(of caller: Caller) async throws(OperationError) -> Credential? {
-        if let permit = caller.permit { return Credential(.key(permit.id), address: caller.address) }
-        guard try await hasLevel(FeatureLevel.keys, caller) else { return nil }
+        if caller.permit == nil, try await !hasLevel(FeatureLevel.keys, caller) { return nil }
+        return provenCredential(of: caller)
+    }
+
+    func recaller(_ caller: Caller) -> Recaller {
+        guard service.featureLevel() >= FeatureLevel.integrity else { return Recaller() }
+        let isOpen = caller.isKeyless && service.keyRing().mode == .open
+        return Recaller(agentID: caller.saidName, credential: isOpen ? nil : provenCredential(of: caller))
+    }
+
+    private func provenCredential(of caller: Caller) -> Credential {
         switch caller.identity {
+        case .key(let permit): return Credential(.key(permit.id), address: caller.address)
         case .shared: return Credential(.shared, address: caller.address)
         case .peer: return Credential(.peer, address: caller.address)
-        case .keyless, .key:
+        case .keyless:
             return Credential(.keyless, address: service.keyRing().mode == .open ? nil : caller.address)
         }
     }

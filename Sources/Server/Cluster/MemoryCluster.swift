@@ -126,7 +126,7 @@ final class MemoryCluster: MemoryService {
         }
     }
 
-    func enqueueTouch(ids: [String]) { touches.add(ids) }
+    func enqueueTouch(ids: [String], by recaller: Recaller) { touches.add(ids, by: recaller) }
 
     func readBarrier(
         _ consistency: Consistency, timeoutMilliseconds: Int

@@ -1,21 +1,44 @@
 import Raft
+import Service
 import StateMachine
 import Synchronization
 
-/// Gathers the bookkeeping of recalls into few commands: one is under way, the rest waits and goes with the next.
+/// Gathers the bookkeeping of recalls into few commands, one for each caller: one round is under way, the rest waits and
+/// goes with the next.
 ///
 /// The queue is bounded and never delays an answer. It does not retry, because a lost touch costs only one access
 /// count, while a doubled one would be wrong.
 final class TouchQueue: Sendable {
+    private typealias Round = [(recaller: Recaller, ids: [String])]
+
     private struct State {
-        var ids: [String] = []
-        var underWay = false
+        var waiting: [Recaller: [String]] = [:]
+        /// The keys of `waiting`, in the order of their turns.
+        var order: [Recaller] = []
+        var idCount = 0
+        var commandsUnderWay = 0
+
+        /// - Returns: nothing while the previous round is under way.
+        mutating func takeRound() -> Round {
+            guard commandsUnderWay == 0 else { return [] }
+            let turns = Array(order.prefix(TouchQueue.commandsPerRoundMax))
+            order.removeFirst(turns.count)
+            commandsUnderWay = turns.count
+            return turns.map { recaller in
+                let all = waiting.removeValue(forKey: recaller) ?? []
+                let ids = Array(all.prefix(TouchQueue.idsPerCommandMax))
+                idCount -= ids.count
+                if ids.count < all.count {
+                    waiting[recaller] = Array(all.dropFirst(ids.count))
+                    order.append(recaller)
+                }
+                return (recaller, ids)
+            }
+        }
     }
-    private static let idsMax = 10_000
+    private static let idLimit = SharedLimit(capacity: 20_000)
     private static let idsPerCommandMax = 1_000
-    /// Steps of v0.6.3: what a recall sets the expiry of a short and of a mid memory to.
-    private static let shortStepSeconds: Int64 = 3_600
-    private static let midStepSeconds: Int64 = 86_400
+    private static let commandsPerRoundMax = 64
 
     private let state = Mutex(State())
     private let clock: any Clock
@@ -28,31 +51,31 @@ final class TouchQueue: Sendable {
         self.propose = propose
     }
 
-    func add(_ ids: [String]) {
-        guard !ids.isEmpty else { return }
-        let start = state.withLock { state in
-            state.ids.append(contentsOf: ids.prefix(Self.idsMax - state.ids.count))
-            if state.underWay { return false }
-            state.underWay = true
-            return true
+    func add(_ ids: [String], by recaller: Recaller) {
+        let round = state.withLock { state -> Round in
+            let held = state.waiting[recaller]?.count ?? 0
+            let taken = ids.prefix(Self.idLimit.available(held: held, total: state.idCount))
+            guard !taken.isEmpty else { return [] }
+            if held == 0 { state.order.append(recaller) }
+            state.waiting[recaller, default: []].append(contentsOf: taken)
+            state.idCount += taken.count
+            return state.takeRound()
         }
-        if start { next() }
+        start(round)
     }
 
-    private func next() {
-        let ids = state.withLock { state -> [String] in
-            let ids = Array(state.ids.prefix(Self.idsPerCommandMax))
-            state.ids.removeFirst(ids.count)
-            if ids.isEmpty { state.underWay = false }
-            return ids
+    private func start(_ round: Round) {
+        for (recaller, ids) in round {
+            let envelope = recaller.touch(ids, atNanoseconds: clock.wallNanoseconds())
+            propose(CommandCodec.encode(envelope)) { [weak self] in self?.commandEnded() }
         }
-        guard !ids.isEmpty else { return }
-        let now = clock.wallNanoseconds()
-        let command = TouchCommand(
-            ids: ids, at: Timestamp.text(nanoseconds: now), atNanoseconds: now,
-            shortStepSeconds: Self.shortStepSeconds, midStepSeconds: Self.midStepSeconds)
-        propose(CommandCodec.encode(CommandEnvelope(timeNanoseconds: now, command: .touch(command)))) { [weak self] in
-            self?.next()
+    }
+
+    private func commandEnded() {
+        let round = state.withLock { state in
+            state.commandsUnderWay -= 1
+            return state.takeRound()
         }
+        start(round)
     }
 }

@@ -11,7 +11,9 @@ enum ApplyLimits {
     /// Lines of the report of one import.
     static let importErrorsMax = 1_000
     /// Each store looks at all of them.
-    static let subscriptionsMax: Int64 = 1_000
+    static let subscriptions = SharedLimit(capacity: 2_000)
+    /// Below feature level 8, where one agent can take them all.
+    static let legacySubscriptionsMax: Int64 = 1_000
     /// Deliveries waiting at most.
     static let deliveriesMax: Int64 = 10_000
 }

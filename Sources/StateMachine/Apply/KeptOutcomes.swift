@@ -12,6 +12,7 @@ struct OutcomeLedger {
     var rows: Int64
     var outcomeBytes: Int64
     var oldest: Oldest?
+    var owners: OutcomeOwners
     let ttlNanoseconds: Int64
     let rowsMax: Int64
     let bytesMax: Int64
@@ -22,6 +23,7 @@ struct OutcomeLedger {
         ttlNanoseconds = Timestamp.adding(seconds: options.outcomeTTLSeconds, to: 0)
         rowsMax = options.outcomeRowsMax
         bytesMax = options.outcomeBytesMax
+        owners = try OutcomeOwners(database, options: options)
         oldest = nil
         oldest = try OutcomeLedger.oldest(
             try database.statement("SELECT number, logged_at, length(outcome) FROM sessions ORDER BY number LIMIT 1"))
@@ -96,13 +98,17 @@ extension ApplyContext {
         try digest.outcomeWritten(number: number, idempotency, loggedAt: logTime, outcome: outcome)
         keptOutcomes.rows += 1
         keptOutcomes.outcomeBytes += Int64(outcome.count)
+        keptOutcomes.owners.add(key: idempotency.key, rows: 1, bytes: Int64(outcome.count))
         if keptOutcomes.oldest == nil {
             keptOutcomes.oldest = OutcomeLedger.Oldest(
                 number: number, loggedAt: logTime, outcomeBytes: Int64(outcome.count))
         }
         // One outcome is far smaller than the whole allowance, so this is one or a few rows.
         while keptOutcomes.isTooLarge, let oldest = keptOutcomes.oldest {
-            try removeOutcome(number: oldest.number, outcomeBytes: oldest.outcomeBytes)
+            let excess =
+                meta.hasIntegrityRules ? try keptOutcomes.owners.oldestOverShare(before: number, in: database) : nil
+            try removeOutcome(
+                number: excess?.number ?? oldest.number, outcomeBytes: excess?.bytes ?? oldest.outcomeBytes)
         }
     }
 
@@ -144,6 +150,8 @@ extension ApplyContext {
     }
 
     private func removeOutcome(number: Int64, outcomeBytes: Int64) throws(StoreError) {
+        let key = try row("SELECT key FROM sessions WHERE number = ?1", [.integer(number)]) { $0.text(0) }
+        if let key { keptOutcomes.owners.add(key: key, rows: -1, bytes: -outcomeBytes) }
         try statements.deleteOutcome.bind(1, number)
         try statements.deleteOutcome.run()
         try digest.outcomeRemoved(number: number)

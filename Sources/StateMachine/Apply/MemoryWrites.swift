@@ -20,7 +20,7 @@ extension ApplyContext {
         try removeStandards(of: existing.memory.id)
         let memory = existing.memory
         if meta.hasRules { try removeIfPresent(.setLives, key: [.text(memory.id)]) }
-        try forgetPast(of: memory.id)
+        try forgetPast(of: memory.id, in: memory.namespace)
         try record(kind, id: memory.id, other: memory.namespace, before: isArchived ? nil : memory)
         try recordOtherIDs(kind, of: memory.id)
     }
@@ -85,6 +85,9 @@ extension ApplyContext {
             writtenTexts = nil
             try removeNameKey(row: existing.row)
             try addNameKey(row: existing.row, memory)
+            if meta.hasIntegrityRules, !memory.namespace.hasSameBytes(as: old.namespace) {
+                try noteFormerID(old.id, in: old.namespace)
+            }
         }
         try record(
             .stored, id: memory.id, other: memory.namespace, detail: moved ? Change.renamed : nil, before: old)

@@ -5,6 +5,8 @@ enum StandardRow {
     /// The tag as the full-text index has it: it cuts words at underscores.
     static let tagWords = "tags : \"namespace standard\""
     static let owner = "system"
+    /// The standard of this name applies to all namespaces.
+    static let everyNamespace = "*"
     static func title(_ namespace: String) -> String { "_standard:\(namespace)" }
 }
 
@@ -49,12 +51,13 @@ extension ApplyContext {
             ?? false
     }
 
-    /// The name cut at its last dash, again and again, until a namespace has a standard.
+    /// The name cut at its last dash, again and again, until a namespace that the key may read has a standard.
     func detectedParent(of namespace: String) throws(StoreError) -> String? {
         var rest = namespace[...]
         while let dash = rest.utf8.lastIndex(of: UInt8(ascii: "-")) {
             rest = rest[..<dash]
-            if !rest.isEmpty, try standard(of: String(rest)) != nil { return String(rest) }
+            let name = String(rest)
+            if !name.isEmpty, mayInherit(from: name), try standard(of: name) != nil { return name }
         }
         return nil
     }
@@ -71,6 +74,7 @@ extension ApplyContext {
     func removeStandard(_ namespace: String) throws(StoreError) {
         try remove(.standards, key: [.text(namespace)])
         standardsCount -= 1
+        try recordNamedParent(nil, of: namespace)
         if meta.hasRules { try removeIfPresent(.stewards, key: [.text(namespace)]) }
     }
 }

@@ -19,8 +19,12 @@ public final class PinnedRead: Sendable {
         var lastUse: ContinuousClock.Instant? = .now
     }
     private let state: Mutex<State>
+    fileprivate let agentID: String?
 
-    fileprivate init(_ reader: StoreReader) { state = Mutex(State(kept: .success(Kept(reader)))) }
+    fileprivate init(_ reader: StoreReader) {
+        state = Mutex(State(kept: .success(Kept(reader))))
+        agentID = reader.agentID
+    }
 
     /// Runs `body` on the kept state. Calls must not overlap.
     /// - Throws: also when the state was given up.
@@ -83,10 +87,23 @@ final class PinnedReads: Sendable {
         for entry in state.withLock({ exchange(&$0.entries, with: []) }) { entry.read?.end(because: reason) }
     }
 
+    /// The idlest read of an agent that has more than half of them, and at least two more than the newcomer.
+    private static func overShare(in reads: [PinnedRead], for newcomer: String?) -> PinnedRead? {
+        let byAgent = Dictionary(grouping: reads, by: \.agentID)
+        let least = max(reads.count / 2, (byAgent[newcomer]?.count ?? 0) + 1)
+        return byAgent.first { $0.key != nil && $0.value.count > least }?.value.max { $0.idleTime < $1.idleTime }
+    }
+
     fileprivate func admit(_ pinned: PinnedRead) -> Bool {
         state.withLock { state in
             var reads = state.reads
             defer { state.entries = reads.map { Entry(read: $0) } }
+            if !state.isDraining, reads.count >= options.pinnedReadsMax,
+                let excess = Self.overShare(in: reads, for: pinned.agentID)
+            {
+                excess.end(because: "its agent had more than half of the large answers, and another one waited")
+                reads.removeAll { $0 === excess }
+            }
             while reads.count >= (state.isDraining ? 1 : options.pinnedReadsMax) {
                 guard let idlest = reads.max(by: { $0.idleTime < $1.idleTime }), idlest.idleTime > Self.idleTimeMax
                 else { return false }

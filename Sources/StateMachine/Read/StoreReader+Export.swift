@@ -80,7 +80,7 @@ extension StoreReader {
         let ends = ["source_id", "target_id"]
         func visible(_ source: ExportSource, _ ids: [String]) -> ExportSource {
             var source = source
-            source.parts.requireVisible(from: sight, ids: ids)
+            source.parts.requireVisible(from: sight, ids: ids, orArchived: true)
             return source
         }
         var (live, ended) = (visible(ExportSource(.links), ends), visible(ExportSource(.links), ends))
@@ -109,6 +109,11 @@ extension StoreReader {
             lists["link_signatures"] = [visible(linkSignatureSource, ends)]
         }
         standards.parts.require("standards.namespace", within: namespaces)
+        standards.form = { [form = standards.form] (statement, reader) throws(StoreError) in
+            var object = try form(statement, reader)
+            object["parent_namespace"] = try reader.visibleParent(of: statement.text(0)).map { .string($0) }
+            return object
+        }
         lists["standards"] = [visible(standards, ["standard_id"])]
         return lists.mapValues { ExportSource.cursor($0[...]) }
     }

@@ -174,7 +174,7 @@ extension StoreReader {
         let statement = try database.statement(
             """
             SELECT \(Subscription.columns) FROM subscriptions \(filter)
-            ORDER BY number DESC LIMIT \(ApplyLimits.subscriptionsMax)
+            ORDER BY number DESC LIMIT \(ApplyLimits.subscriptions.capacity)
             """
         )
         defer { statement.reset() }

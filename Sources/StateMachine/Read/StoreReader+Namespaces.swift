@@ -110,16 +110,14 @@ extension StoreReader {
 
     public func standard(of namespace: String) throws(StoreError) -> NamespaceStandard? {
         let namespace = spelled(namespace)
-        guard let id = try standardRow(namespace)?.memoryID else { return nil }
+        guard let id = try standardRow(namespace)?.memoryID, try showsStandard(of: namespace) else { return nil }
         let memory = try memory(id: id)
-        if let memory, !reaches(memory.namespace) { return nil }
         // Making a memory a standard shows it to all who stand under it.
         if let position, let memory, !sees(memory), try !standardChain(of: position).contains(namespace) { return nil }
         return NamespaceStandard(namespace: namespace, memoryID: id, memory: memory)
     }
 
-    private func standardRow(_ namespace: String) throws(StoreError) -> (memoryID: String, parent: String?)? {
-        guard reaches(namespace) else { return nil }
+    func standardRow(_ namespace: String) throws(StoreError) -> (memoryID: String, parent: String?)? {
         let statement = try database.statement(
             "SELECT standard_id, parent_namespace FROM standards WHERE namespace = ?1")
         defer { statement.reset() }
@@ -129,13 +127,19 @@ extension StoreReader {
 
     /// From the most general to the namespace itself: `*`, what the root segment was told to stand under, the path.
     public func standardChain(of namespace: String) throws(StoreError) -> [String] {
-        let everything = "*"
+        let root = NamespacePath.ancestors(spelled(namespace)).last ?? namespace
+        return try fullChain(of: namespace, followsParents: showsStandard(of: root))
+    }
+
+    /// The chain, whether or not the key may see the standard of the root segment.
+    func fullChain(of namespace: String, followsParents: Bool = true) throws(StoreError) -> [String] {
+        let everything = StandardRow.everyNamespace
         if namespace.hasSameBytes(as: everything) { return [everything] }
         let path = Array(NamespacePath.ancestors(spelled(namespace)).reversed())
         var above: [String] = []
-        var next = path.first
+        var next = followsParents ? path.first : nil
         for _ in 0..<StoreReader.parentStepsMax {
-            guard let current = next, let parent = try standardRow(current)?.parent else { break }
+            guard let current = next, let parent = try visibleParent(of: current) else { break }
             let isKnown = (path + above).contains { $0.hasSameBytes(as: parent) }
             if isKnown || parent.hasSameBytes(as: everything) { break }
             above.insert(parent, at: 0)

@@ -18,6 +18,8 @@ public struct StoreReader {
     var position: String?
     /// See `confined(to:)`.
     var namespaces: NamespaceSet?
+    /// The agent of the key that reads, whose share a pinned read takes.
+    var agentID: String?
     /// Cuts texts as the text index does; nil while that is the former one.
     let cutter: WordCutter?
     let index: RecallIndex
@@ -54,9 +56,11 @@ public struct StoreReader {
     }
 
     /// Exact id first, then a prefix, ignoring ASCII case; nothing in it is a wildcard. What was a whole id once is no
-    /// prefix, or a repeated deletion of `note-1` would take `note-10`.
+    /// prefix, or a repeated deletion of `note-1` would take `note-10`. Rows that the key may not read have no part in this.
     public func lookup(_ idOrPrefix: String) throws(StoreError) -> MemoryLookup {
-        if let exact = try memory(id: idOrPrefix) { return sees(exact) ? .found(exact) : .notFound }
+        if let exact = try memory(id: idOrPrefix), reaches(exact.namespace) {
+            return sees(exact) ? .found(exact) : .notFound
+        }
         guard !idOrPrefix.isEmpty else { return .notFound }
         let ids = try ids(withPrefix: idOrPrefix)
         guard let first = ids.first, try !wasID(idOrPrefix) else { return .notFound }
@@ -65,9 +69,19 @@ public struct StoreReader {
     }
 
     private func wasID(_ id: String) throws(StoreError) -> Bool {
-        var tables = [Table.archive]
-        if hasChanges { tables.append(.tombstones) }
-        if hasRules { tables.append(.formerIDs) }
+        func namespaces(in table: Table) throws(StoreError) -> [String] {
+            let statement = try database.statement("SELECT namespace FROM \(table.name) WHERE id = ?1")
+            defer { statement.reset() }
+            try statement.bind(1, id)
+            var found: [String] = []
+            while try statement.step() { found.append(statement.text(0)) }
+            return found
+        }
+        let former = database.hasIntegrityTables ? try namespaces(in: .formerIDNamespaces) : []
+        if try (former + namespaces(in: .archive)).contains(where: reaches) { return true }
+        // These tables do not say where the memory was, so they count for every key.
+        var tables: [Table] = hasRules ? [.formerIDs] : []
+        if hasChanges, former.isEmpty { tables.append(.tombstones) }
         for table in tables where try !rows(database.statement(table.existsSQL), [.text(id)]).isEmpty { return true }
         return false
     }

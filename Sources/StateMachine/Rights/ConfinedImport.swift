@@ -9,6 +9,26 @@ extension ApplyContext {
         return false
     }
 
+    /// The row as a key without `admin` may bring it: with the key's agent as its author, and not dated in the future.
+    func attributed(_ sent: Memory, at: String) throws(StoreError) -> Memory {
+        guard meta.hasIntegrityRules, let permit = narrowPermit, !permit.may(.admin, in: sent.namespace) else {
+            return sent
+        }
+        var row = sent
+        if Timestamp.isLater(row.createdAt, than: at) { row.createdAt = at }
+        if Timestamp.isLater(row.updatedAt, than: at) { row.updatedAt = at }
+        // Importing a text that is here already does not make the importer its author.
+        if let held = try memory(alike: spelled(row.namespace), row.title)?.memory, held.id.hasSameBytes(as: row.id),
+            held.content.hasSameBytes(as: row.content)
+        {
+            return row
+        }
+        var metadata = row.metadataObject
+        metadata["agent_id"] = .string(permit.key.agentID)
+        row.metadata = metadata.text
+        return row
+    }
+
     private func objection(of permit: Permit, toRow row: Memory) throws(StoreError) -> String? {
         if let objection = objection(toWritingIn: row.namespace) { return objection }
         let names: [String?] = [
@@ -32,7 +52,8 @@ extension ApplyContext {
     func confine(_ rows: inout ImportCommand, _ rest: inout MovedRows?, _ report: inout ImportReport) throws(StoreError)
     {
         guard let permit = narrowPermit else { return }
-        for row in exchange(&rows.archived, with: []) where try admits(imported: row.memory, &report) {
+        for var row in exchange(&rows.archived, with: []) where try admits(imported: row.memory, &report) {
+            row.memory = try attributed(row.memory, at: rows.at)
             rows.archived.append(row)
         }
         let arriving = rows.archived.map(\.memory)
@@ -55,6 +76,13 @@ extension ApplyContext {
         try keep(&rows.links, "links", need)
         try keep(&rows.aliases, "aliases") { (.write, $0.entityID) }
         try keep(&rows.standards, "standards") { permit.may(.admin, in: $0.namespace) ? (.admin, $0.memoryID) : nil }
+        for (place, row) in rows.standards.enumerated() where try standard(of: row.namespace) == nil {
+            guard let parent = row.parent, let objection = try objection(toParent: parent, of: row.namespace) else {
+                continue
+            }
+            rows.standards[place].parent = nil
+            report.errors.add("parent of the standard of \(row.namespace): denied by \(objection)")
+        }
         guard var moved = rest else { return }
         try keep(&moved.archivedLinks, "archived_links", need)
         try keep(&moved.linkHistory, "link_history", need)

@@ -77,7 +77,9 @@ extension ApplyContext {
         case .collect: return everywhere(.write)
         case .push: return everywhere(.sync)
         case .useModel, .modelStep, .setPassages: return everywhere(.admin)
-        case .key, .notePeers, .importRows, .touch, .settle, .askTime, .tellTime, .migrateRows:
+        // Only a node proposes a touch, for memories that the key has read.
+        case .touch: return meta.hasIntegrityRules ? nil : everywhere(.admin)
+        case .key, .notePeers, .importRows, .settle, .askTime, .tellTime, .migrateRows:
             return everywhere(.admin)
         // These ask about each row that they reach.
         case .store, .storeBatch, .update, .delete, .governed, .decide, .archive, .restore, .consolidate, .mergeRows,
@@ -113,6 +115,10 @@ extension ApplyContext {
 
     private func objection(of permit: Permit, toSetting command: StandardCommand) throws(StoreError) -> String? {
         if let objection = permit.objection(to: .admin, in: command.namespace) { return objection }
+        if let parent = command.parent, let objection = try objection(toParent: parent, of: spelled(command.namespace))
+        {
+            return objection
+        }
         if let id = command.memoryID {
             // Being a standard takes a memory out of the hands of those who write where it is.
             return try visibleMemory(id: id).flatMap { permit.objection(to: .admin, in: $0.memory.namespace) }

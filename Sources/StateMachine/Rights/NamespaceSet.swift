@@ -7,7 +7,7 @@ public struct NamespaceSet: Hashable, Sendable {
 
     /// The names as bytes, because a recall asks about every namespace of the store.
     private var places: [Place] = []
-    fileprivate var names: [String] = []
+    private(set) var names: [String] = []
     /// All that lies below these belongs to the set.
     fileprivate var roots: [String] = []
 
@@ -67,8 +67,10 @@ extension QueryParts {
 
 extension StoreReader {
     /// The same state, in which only these namespaces exist.
-    public func confined(to namespaces: NamespaceSet?) -> StoreReader {
+    /// - Parameter agentID: the agent of the key.
+    public func confined(to namespaces: NamespaceSet?, agentID: String? = nil) -> StoreReader {
         var reader = self
+        reader.agentID = agentID
         reader.namespaces = namespaces
         return reader
     }

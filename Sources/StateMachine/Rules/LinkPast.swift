@@ -63,9 +63,9 @@ extension ApplyContext {
     }
 
     /// Removes what waited for a memory, once that is neither live nor in the archive.
-    func forgetPast(of id: String) throws(StoreError) {
+    func forgetPast(of id: String, in namespace: String? = nil) throws(StoreError) {
         guard meta.hasRules else { return }
-        try noteFormerID(id)
+        try noteFormerID(id, in: namespace)
         guard try !isArchived(id), try memory(id: id) == nil else { return }
         for link in try links(of: id, in: .archivedLinks) {
             try remove(.archivedLinks, key: link.key.values)

@@ -57,9 +57,16 @@ extension ApplyContext {
     }
 
     /// An id as long as a UUID is taken for whole in any case, and needs no row.
-    func noteFormerID(_ id: String) throws(StoreError) {
+    /// - Parameter namespace: the one that the memory leaves. Without it, an id that is not recorded yet counts everywhere.
+    func noteFormerID(_ id: String, in namespace: String?) throws(StoreError) {
         guard id.utf8.count != 36, try !has(.formerIDs, key: [.text(id)]) else { return }
-        try insert(.formerIDs, [.text(id)])
+        guard meta.hasIntegrityRules else { return try insert(.formerIDs, [.text(id)]) }
+        if let namespace {
+            let key: [Value] = [.text(id), .text(namespace)]
+            if try !has(.formerIDNamespaces, key: key) { try insert(.formerIDNamespaces, key) }
+        } else if try row("SELECT 1 FROM former_id_namespaces WHERE id = ?1", [.text(id)], { _ in true }) == nil {
+            try insert(.formerIDs, [.text(id)])
+        }
     }
 }
 

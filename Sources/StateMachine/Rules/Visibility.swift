@@ -78,13 +78,22 @@ extension QueryParts {
     }
 
     /// The memories whose ids stand in these columns have to be visible.
-    mutating func requireVisible(from sight: Sight, ids columns: [String]) {
+    /// - Parameter orArchived: an id without a live memory is judged by its row in the archive.
+    mutating func requireVisible(from sight: Sight, ids columns: [String], orArchived: Bool = false) {
         guard sight.isNarrow else { return }
         for column in columns {
             var inner = QueryParts()
             inner.require(Self.hasID(column))
             inner.requireVisible(from: sight)
-            require("EXISTS (SELECT 1 FROM memories \(inner.whereClause))", with: inner.arguments)
+            var condition = "EXISTS (SELECT 1 FROM memories \(inner.whereClause))"
+            var archived = QueryParts()
+            if orArchived {
+                archived.require("archive.id = \(column)")
+                archived.require("NOT EXISTS (SELECT 1 FROM memories WHERE \(Self.hasID(column)))")
+                archived.requireVisible(from: sight, in: .archive)
+                condition = "(\(condition) OR EXISTS (SELECT 1 FROM archive \(archived.whereClause)))"
+            }
+            require(condition, with: inner.arguments + archived.arguments)
         }
     }
 }

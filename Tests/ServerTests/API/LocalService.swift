@@ -22,6 +22,7 @@ final class LocalService: MemoryService {
         var readFailure: ServiceError?
         var barriers: [Consistency] = []
         var touched: [[String]] = []
+        var queuedTouches: [(ids: [String], recaller: Recaller)] = []
         var submitted: [CommandEnvelope] = []
         var afterBarrier: (@Sendable () async -> Void)?
     }
@@ -85,7 +86,19 @@ final class LocalService: MemoryService {
         return try result.get()
     }
 
-    func enqueueTouch(ids: [String]) { state.withLock { $0.touched.append(ids) } }
+    func enqueueTouch(ids: [String], by recaller: Recaller) {
+        state.withLock { state in
+            state.touched.append(ids)
+            state.queuedTouches.append((ids, recaller))
+        }
+    }
+
+    /// Does what a node does shortly after a recall.
+    func applyTouches(atNanoseconds now: Int64) async throws {
+        for (ids, recaller) in state.withLock({ exchange(&$0.queuedTouches, with: []) }) {
+            _ = try await submit(recaller.touch(ids, atNanoseconds: now), timeoutMilliseconds: 1_000)
+        }
+    }
 
     func readBarrier(
         _ consistency: Consistency, timeoutMilliseconds: Int

@@ -140,7 +140,7 @@ final class NodeBehind: MemoryService {
     func featureLevel() -> UInt16 { ahead.featureLevel() }
     func keyRing() -> KeyRing { (hasCaughtUp.load(ordering: .acquiring) ? ahead : before).keyRing() }
     func recentDigests() -> [RecentDigests.Entry] { ahead.recentDigests() }
-    func enqueueTouch(ids: [String]) {}
+    func enqueueTouch(ids: [String], by recaller: Recaller) {}
     func status() async -> NodeStatus { await ahead.status() }
     func metricsText() async -> String { await ahead.metricsText() }
 }

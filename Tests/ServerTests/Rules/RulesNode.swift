@@ -14,7 +14,6 @@ final class RulesNode {
 
     let contract: Contract
     private let other: NodeConnection?
-    private var touchCount = 0
 
     init(isLocal: Bool = false, featureLevel: UInt16 = FeatureLevel.max) throws {
         contract = try Contract(featureLevel: featureLevel)
@@ -38,15 +37,7 @@ final class RulesNode {
         if request.body != nil { headers.append(("Content-Type", "application/json")) }
         if let key = request.idempotencyKey { headers.append(("Idempotency-Key", key)) }
         let response = await contract.send(request.method, request.target, headers: headers, bytes: request.body ?? [])
-        let now = contract.clock.nanoseconds
-        for ids in contract.service.touched.dropFirst(touchCount) {
-            touchCount += 1
-            let touch = TouchCommand(
-                ids: ids, at: Timestamp.text(nanoseconds: now), atNanoseconds: now, shortStepSeconds: 3_600,
-                midStepSeconds: 86_400)
-            _ = try await contract.service.submit(
-                CommandEnvelope(timeNanoseconds: now, command: .touch(touch)), timeoutMilliseconds: 1_000)
-        }
+        try await contract.service.applyTouches(atNanoseconds: contract.clock.nanoseconds)
         return (response.status, response.json)
     }
 

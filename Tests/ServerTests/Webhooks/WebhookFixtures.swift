@@ -133,7 +133,7 @@ final class RingingService: MemoryService {
     func featureLevel() -> UInt16 { base.featureLevel() }
     func keyRing() -> KeyRing { base.keyRing() }
     func recentDigests() -> [RecentDigests.Entry] { base.recentDigests() }
-    func enqueueTouch(ids: [String]) { base.enqueueTouch(ids: ids) }
+    func enqueueTouch(ids: [String], by recaller: Recaller) { base.enqueueTouch(ids: ids, by: recaller) }
     func readBarrier(_ consistency: Consistency, timeoutMilliseconds: Int) async throws(ServiceError) -> ReadStamp {
         try await base.readBarrier(consistency, timeoutMilliseconds: timeoutMilliseconds)
     }

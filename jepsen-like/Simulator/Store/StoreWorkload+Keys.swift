@@ -62,7 +62,9 @@ extension StoreWorkload {
     private mutating func key() -> AccessKey {
         let hash = SHA256Digest.of(Array("\(sequence / 500) \(random.next(below: 3))".utf8))
         let roles: [Access] = [.read, .write, .write, .approve, .admin]
-        let grants = (0..<2).map { _ in Grant(random.pick(roles), in: random.pick(["**", "team/**", "global"])) }
+        let grants = (0..<2).map { _ in
+            Grant(random.pick(roles), in: random.pick(["**", "team/**", "global", "team-b"]))
+        }
         var key = AccessKey(proof: .secret, hash: hash, agentID: random.pick(Self.agents), grants: grants)
         key.createdNanoseconds = nanoseconds()
         if random.next(below: 3) == 0 { key.endNanoseconds = nanoseconds() + 200_000_000_000 }

@@ -214,8 +214,19 @@ extension StoreWorkload {
             source: "import", accessCount: random.next(below: 20), createdAt: time(plusSeconds: -3_600),
             updatedAt: command.at, lastAccessedAt: nil, expiresAt: command.expiresAt, metadata: command.metadata,
             version: 0)
-        return ImportCommand(
+        var rows = ImportCommand(
             memories: [ImportedMemory(memory)], links: [ImportedLink(key: linkKey(), validUntil: time())], at: time())
+        switch random.next(below: 6) {
+        case 0: rows.archived = [ImportedArchive(memory: memory, archivedAt: time(), reason: "test")]
+        case 1: rows.memories[0].memory.updatedAt = time(plusSeconds: 600)
+        case 2:
+            rows.standards = [
+                ImportedStandard(namespace: "team-b", memoryID: memory.id, parent: "team", updatedAt: time()),
+                ImportedStandard(namespace: "team/a", memoryID: memory.id, parent: "global", updatedAt: time()),
+            ]
+        default: break
+        }
+        return rows
     }
 
     private mutating func subscription() -> Command {

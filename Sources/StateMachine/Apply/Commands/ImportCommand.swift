@@ -91,6 +91,7 @@ extension ApplyContext {
                 continue
             }
             try bindStandard(row.namespace, to: standard, parent: row.parent, at: row.updatedAt)
+            try recordNamedParent(row.namedParent, of: row.namespace)
         }
     }
 

@@ -30,7 +30,7 @@ extension ApplyContext {
     func mergeRows(_ command: MergeRowsCommand, rest: MovedRows? = nil) throws(StoreError) -> Outcome {
         var report = ImportReport()
         for imported in command.rows.memories where try admits(imported: imported.memory, &report) {
-            try merge(imported.memory, command.rule, at: command.rows.at, &report)
+            try merge(attributed(imported.memory, at: command.rows.at), command.rule, at: command.rows.at, &report)
         }
         var (rows, rest) = (command.rows, rest)
         try confine(&rows, &rest, &report)

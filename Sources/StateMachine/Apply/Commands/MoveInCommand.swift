@@ -106,8 +106,8 @@ extension ApplyContext {
 
     private func take(_ command: SubscribeCommand, _ report: inout ImportReport) throws(StoreError) {
         guard try subscription(id: command.id) == nil else { return }
-        guard subscriptionsCount < ApplyLimits.subscriptionsMax else {
-            return report.errors.add("subscription \(command.id): there are \(ApplyLimits.subscriptionsMax) already")
+        guard subscriptionsCount < subscriptionsMax else {
+            return report.errors.add("subscription \(command.id): there are \(subscriptionsMax) already")
         }
         try insert(.subscriptions, Subscription(command, number: numberBeforeAll(in: .subscriptions)).values)
         subscriptionsCount += 1

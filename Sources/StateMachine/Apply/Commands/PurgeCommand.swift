@@ -76,8 +76,9 @@ extension ApplyContext {
             place.id = id
             // The pages of its texts are freed without being written.
             countRemoval(of: nil)
+            let namespace = try row("SELECT namespace FROM archive WHERE id = ?1", [.text(id)]) { $0.text(0) }
             try remove(.archive, key: [.text(id)])
-            try forgetPast(of: id)
+            try forgetPast(of: id, in: namespace)
             try record(.purged, id: id)
         }
         guard found.count == laterRowsMax, let pageEnd = found.last else { return .counted(ids.count) }

@@ -103,6 +103,7 @@ extension ApplyContext {
             try removeIfPresent(.stewards, key: [.text(command.namespace)])
             if let caller { try insert(.stewards, [.text(command.namespace), .text(caller)]) }
         }
+        if let named = sent.parent { try recordNamedParent(named, of: command.namespace) }
         return .standardSet(id: memory.id, parent: parent)
     }
 

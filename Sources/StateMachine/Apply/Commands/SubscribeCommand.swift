@@ -57,11 +57,32 @@ public struct SubscribeCommand: CommandDefinition {
 }
 
 extension ApplyContext {
+    var subscriptionsMax: Int64 {
+        meta.hasIntegrityRules ? Int64(ApplyLimits.subscriptions.capacity) : ApplyLimits.legacySubscriptionsMax
+    }
+
+    /// - Returns: nil when the agent may add a subscription.
+    private func reachedSubscriptionLimit(of agent: String) throws(StoreError) -> String? {
+        guard subscriptionsCount < subscriptionsMax else { return "\(subscriptionsMax)" }
+        let (limit, total) = (ApplyLimits.subscriptions, Int(subscriptionsCount))
+        // The subscriptions are counted only if one agent could have reached its share.
+        guard meta.hasIntegrityRules, limit.available(held: total, total: total) == 0 else { return nil }
+        let counts = try rows("SELECT created_by, count(*) FROM subscriptions GROUP BY 1", []) {
+            (owner: $0.text(0), count: Int($0.int64(1)))
+        }
+        // Callers without a name have one share together.
+        let isNamed = Authorship.isName(agent)
+        let own = counts.filter { isNamed ? Authorship.isSame($0.owner, agent) : !Authorship.isName($0.owner) }
+        let held = own.reduce(0) { $0 + $1.count }
+        guard limit.available(held: held, total: total) == 0 else { return nil }
+        return held == total ? "\(held)" : "\(held) for this agent"
+    }
+
     /// The caller's registration and the subscription in one command.
     func subscribe(_ command: SubscribeCommand) throws(StoreError) -> Outcome {
         if try subscription(id: command.id) != nil { return .idTaken(id: command.id) }
-        guard subscriptionsCount < ApplyLimits.subscriptionsMax else {
-            return .refused(.tooManySubscriptions, detail: "\(ApplyLimits.subscriptionsMax)")
+        if let limit = try reachedSubscriptionLimit(of: command.caller) {
+            return .refused(.tooManySubscriptions, detail: limit)
         }
         if try !isRegistered(command.caller) {
             let outcome = try registerAgent(

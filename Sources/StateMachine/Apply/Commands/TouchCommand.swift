@@ -1,5 +1,5 @@
 /// This command does the bookkeeping of recall: access counts, expiry, promotion and priority. It never writes the
-/// full-text index.
+/// full-text index. From feature level 8 on, its envelope names the caller and the credential of the recall.
 public struct TouchCommand: CommandDefinition {
     static let number: UInt8 = 5
     static let featureLevel = FeatureLevel.founding
@@ -47,9 +47,13 @@ extension ApplyContext {
         var count = 0
         for id in command.ids {
             guard let before = try touchable(id: id) else { continue }
-            var (after, promotedOrRaised) = TouchRule.touched(
-                before.columns, at: command.at, shortExpiry: shortExpiry, midExpiry: midExpiry, index: index,
-                keepsPromises: meta.keepsPromises)
+            func touched(mayPromote: Bool) -> (row: TouchedColumns, promotedOrRaised: Bool) {
+                TouchRule.touched(
+                    before.columns, at: command.at, shortExpiry: shortExpiry, midExpiry: midExpiry, index: index,
+                    keepsPromises: meta.keepsPromises, mayPromote: mayPromote)
+            }
+            var (after, promotedOrRaised) = touched(mayPromote: true)
+            if promotedOrRaised, try !mayPromoteByRecall(id) { (after, promotedOrRaised) = touched(mayPromote: false) }
             let old = before.columns
             if !after.expiresAt.hasSameBytes(as: old.expiresAt), try isLifeSet(id: id, end: old.expiresAt) {
                 (after.tier, after.expiresAt, after.updatedAt) = (old.tier, old.expiresAt, old.updatedAt)
@@ -66,6 +70,15 @@ extension ApplyContext {
             count += 1
         }
         return .touched(count: count)
+    }
+
+    /// A recall raises tier and priority only if its caller could promote the memory without approval.
+    private func mayPromoteByRecall(_ id: String) throws(StoreError) -> Bool {
+        guard meta.hasIntegrityRules else { return true }
+        // A touch that was queued below this level has no credential, so nothing is known of its caller's rights.
+        if admission.credential == nil, keys.mode == .required { return false }
+        guard isGuarded, let memory = try memory(id: id)?.memory else { return true }
+        return try verdict(onEffect: .promote, on: memory, by: asker) == .allow
     }
 
     /// A promotion is the only part of the bookkeeping that others are told of.
@@ -131,10 +144,11 @@ enum TouchRule {
     ///   - shortExpiry: `at` plus the short step. It is assigned, also when that is earlier than the present expiry.
     ///   - midExpiry: `at` plus the mid step.
     ///   - keepsPromises: being recalled never shortens a life, nor is a promotion a change that writers care about.
+    ///   - mayPromote: false leaves tier and priority as they are.
     /// - Returns: the row after, and whether more than count, access time and expiry changed.
     static func touched(
         _ row: TouchedColumns, at: String, shortExpiry: String, midExpiry: String, index: UInt64,
-        keepsPromises: Bool = false
+        keepsPromises: Bool = false, mayPromote: Bool = true
     ) -> (row: TouchedColumns, promotedOrRaised: Bool) {
         var after = row
         var changed = false
@@ -144,6 +158,7 @@ enum TouchRule {
             let next = row.tier == .short ? shortExpiry : row.tier == .mid ? midExpiry : expiry
             after.expiresAt = keepsPromises ? Timestamp.latest(next, expiry) : next
         }
+        guard mayPromote else { return (after, false) }
         if after.tier == .mid && after.accessCount >= promotionAccessCount {
             after.tier = .long
             after.expiresAt = nil

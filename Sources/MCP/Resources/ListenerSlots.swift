@@ -1,0 +1,42 @@
+import Operations
+import Synchronization
+
+/// Counts the streams of notices on one node, and gives each agent a share of them.
+final class ListenerSlots: Sendable {
+    /// One stream's place. It is free again when the last reference is gone, also if the stream never began.
+    final class Slot: Sendable {
+        private let slots: ListenerSlots
+        private let agent: String
+
+        fileprivate init(_ slots: ListenerSlots, agent: String) {
+            self.slots = slots
+            self.agent = agent
+        }
+
+        deinit {
+            slots.counts.withLock { counts in
+                let left = counts[agent, default: 1] - 1
+                counts[agent] = left > 0 ? left : nil
+            }
+        }
+    }
+
+    private static let limit = SharedLimit(capacity: 512)
+
+    private let counts = Mutex([String: Int]())
+
+    func take(for agent: String) throws(CallFailure) -> Slot {
+        let isTaken = counts.withLock { counts in
+            let total = counts.values.reduce(0, +)
+            guard Self.limit.available(held: counts[agent] ?? 0, total: total) > 0 else { return false }
+            counts[agent, default: 0] += 1
+            return true
+        }
+        guard isTaken else {
+            throw CallFailure(
+                "a node has at most \(Self.limit.capacity) listeners, and this agent has reached its share of them",
+                outcome: .unavailable)
+        }
+        return Slot(self, agent: agent)
+    }
+}

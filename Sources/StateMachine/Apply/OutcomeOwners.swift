@@ -1,0 +1,61 @@
+/// How much of the kept outcomes each agent holds. When they exceed their limit, an agent that holds more than half of it
+/// loses its own oldest outcome, so that its writes cannot make another agent's retry take effect twice.
+struct OutcomeOwners {
+    private struct Usage {
+        var rows: Int64 = 0
+        var bytes: Int64 = 0
+        /// No outcome of this owner has a lower number. It only shortens the search.
+        var searchStart = Int64.min
+    }
+
+    private let rowsShare: Int64
+    private let bytesShare: Int64
+    private var usage: [[UInt8]: Usage] = [:]
+    private var overShare = Set<[UInt8]>()
+
+    init(_ database: Database, options: StoreOptions) throws(StoreError) {
+        rowsShare = options.outcomeRowsMax / 2
+        bytesShare = options.outcomeBytesMax / 2
+        let statement = try database.statement("SELECT key, length(outcome) FROM sessions")
+        defer { statement.reset() }
+        while try statement.step() { add(key: statement.text(0), rows: 1, bytes: statement.int64(1)) }
+    }
+
+    /// A stored key ends with a line feed and its owner; see `Idempotency.owned(by:)`.
+    private static func owner(ofKey key: String) -> [UInt8] {
+        Array(key.utf8.drop { $0 != UInt8(ascii: "\n") }.dropFirst())
+    }
+
+    /// Negative amounts count a removal.
+    mutating func add(key: String, rows: Int64, bytes: Int64) {
+        let owner = Self.owner(ofKey: key)
+        var held = usage[owner] ?? Usage()
+        held.rows += rows
+        held.bytes += bytes
+        usage[owner] = held.rows > 0 ? held : nil
+        if held.rows > rowsShare || held.bytes > bytesShare {
+            overShare.insert(owner)
+        } else {
+            overShare.remove(owner)
+        }
+    }
+
+    /// The oldest outcome of an agent that exceeds its share.
+    /// - Parameter newest: the outcome that was just kept, which is never chosen.
+    mutating func oldestOverShare(
+        before newest: Int64, in database: Database
+    ) throws(StoreError) -> (number: Int64, bytes: Int64)? {
+        guard let owner = overShare.min(by: { $0.lexicographicallyPrecedes($1) }) else { return nil }
+        let statement = try database.statement(
+            "SELECT number, key, length(outcome) FROM sessions WHERE number >= ?1 AND number < ?2 ORDER BY number")
+        defer { statement.reset() }
+        try statement.bind(1, usage[owner]?.searchStart ?? .min)
+        try statement.bind(2, newest)
+        while try statement.step() {
+            guard Self.owner(ofKey: statement.text(1)) == owner else { continue }
+            usage[owner]?.searchStart = statement.int64(0)
+            return (statement.int64(0), statement.int64(2))
+        }
+        return nil
+    }
+}

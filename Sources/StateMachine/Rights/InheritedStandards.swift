@@ -1,0 +1,71 @@
+/// Standards apply to everyone who works under them, so a key sees those that its own namespaces inherit, even where it
+/// may not read. A parent grants this only if it was named by a caller who could read it: one that was derived from a
+/// dash in the name may belong to another team.
+extension StoreReader {
+    /// Those of the namespaces whose standard the key may see.
+    public func withVisibleStandard(_ names: [String]) throws(StoreError) -> [String] {
+        var visible: [String] = []
+        for name in names where try showsStandard(of: name) { visible.append(name) }
+        return visible
+    }
+
+    func showsStandard(of namespace: String) throws(StoreError) -> Bool {
+        guard let namespaces, !namespaces.contains(namespace) else { return true }
+        for granted in namespaces.names {
+            if try fullChain(of: granted).contains(where: { $0.hasSameBytes(as: namespace) }) { return true }
+        }
+        return false
+    }
+
+    /// - Returns: nil if there is no parent, or the key may neither read it nor inherit from it.
+    func visibleParent(of namespace: String) throws(StoreError) -> String? {
+        guard let parent = try standardRow(namespace)?.parent else { return nil }
+        if reaches(parent) || parent.hasSameBytes(as: StandardRow.everyNamespace) { return parent }
+        guard database.hasIntegrityTables else { return nil }
+        let statement = try database.statement(Table.namedParents.existsSQL)
+        return try rows(statement, [.text(namespace), .text(parent)]).isEmpty ? nil : parent
+    }
+
+    /// The namespaces with a visible standard that this change may have altered.
+    public func standards(affectedBy change: Change) throws(StoreError) -> [String] {
+        var affected: [String] = []
+        if change.kind == .standardSet || change.kind == .standardCleared {
+            affected = [change.id]
+        } else if change.kind == .stored {
+            let statement = try database.statement("SELECT namespace FROM standards WHERE standard_id = ?1")
+            defer { statement.reset() }
+            try statement.bind(1, change.id)
+            while try statement.step() { affected.append(statement.text(0)) }
+        }
+        return try withVisibleStandard(affected)
+    }
+}
+
+extension ApplyContext {
+    /// Whether the key of the command may make this namespace a parent.
+    func mayInherit(from parent: String) -> Bool {
+        guard meta.hasIntegrityRules, let readable = admission.namespaces else { return true }
+        return readable.contains(parent) || parent.hasSameBytes(as: StandardRow.everyNamespace)
+    }
+
+    /// A key may repeat the parent that a wider key has named, so that a script can run again.
+    func objection(toParent parent: String, of namespace: String) throws(StoreError) -> String? {
+        guard !mayInherit(from: parent), try !has(.namedParents, key: [.text(namespace), .text(parent)]) else {
+            return nil
+        }
+        return admission.permit?.objection(to: .read, in: parent)
+    }
+
+    /// - Parameter parent: nil removes the record.
+    func recordNamedParent(_ parent: String?, of namespace: String) throws(StoreError) {
+        guard meta.hasIntegrityRules else { return }
+        let old = try row("SELECT parent FROM named_parents WHERE namespace = ?1", [.text(namespace)]) { $0.text(0) }
+        if let old { try remove(.namedParents, key: [.text(namespace), .text(old)]) }
+        if let parent { try insert(.namedParents, [.text(namespace), .text(parent)]) }
+    }
+}
+
+extension ImportedStandard {
+    /// An export does not say how a parent was chosen, so one that the name implies counts as derived.
+    var namedParent: String? { parent.flatMap { namespace.utf8.starts(with: ($0 + "-").utf8) ? nil : $0 } }
+}
