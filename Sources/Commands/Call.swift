@@ -100,9 +100,7 @@ struct Call: Sendable {
     func collectedStore() async throws -> StoreLink {
         let store = try await store()
         if usesDatabase, try await store.send("POST", "/api/v1/gc", ["dry_run": true]).integer("would_delete") > 0 {
-            do { try await store.send("POST", "/api/v1/gc") } catch let refused as Refused where refused.status == 409 {
-                // The node does not trust its clock yet. Reads leave out expired memories all the same.
-            }
+            try await store.send("POST", "/api/v1/gc")
         }
         return store
     }

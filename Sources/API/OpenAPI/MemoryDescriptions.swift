@@ -129,7 +129,7 @@ enum MemoryDescriptions {
             ], answers: [201: ["id": .text, "consolidated": .count]]),
         RouteDescription(
             "POST /api/v1/gc", "collectExpired", "Remove what has expired", query: ["dry_run?": .dryRun],
-            answers: [200: removal(counting: "expired_deleted")]),
+            answers: [200: ["expired_deleted": .count, "dry_run?": .flag, "would_delete?": .count, "deferred?": .text]]),
         RouteDescription(
             "GET /api/v1/archive", "listArchive", "List archived memories",
             query: ["namespace?": .text, "limit?": .count, "offset?": .count, "cursor?": .cursor],

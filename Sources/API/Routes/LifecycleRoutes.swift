@@ -46,8 +46,15 @@ enum LifecycleRoutes {
 
     private static func collect(_ call: RouteCall) async throws -> APIResponse {
         let isDryRun = try call.isDryRun(call.understood(query: ["dry_run"], body: ["dry_run"], refusesNull: true))
-        let result = try await call.operations.collectExpired(isDryRun: isDryRun, call.caller)
-        return result.answer(counting: "expired_deleted", isDryRun: isDryRun)
+        do throws(OperationError) {
+            let result = try await call.operations.collectExpired(isDryRun: isDryRun, call.caller)
+            return result.answer(counting: "expired_deleted", isDryRun: isDryRun)
+        } catch {
+            // Released clients collect before their reads, and would fail on an error.
+            guard case .conflict(let reason) = error.reason else { throw error }
+            return .json(
+                200, JSONValue.object(JSONObject([("deferred", .string(reason)), ("expired_deleted", 0)])).encoded())
+        }
     }
 
     private static func listArchive(_ call: RouteCall) async throws -> APIResponse {

@@ -192,7 +192,8 @@ enum LifecycleCommands {
 
     static let collect = Subcommand("gc", "Remove the memories that have expired") { call in
         let result = try await call.store().send("POST", "/api/v1/gc")
-        call.answer(result, or: "expired memories deleted: \(result.integer("expired_deleted"))")
+        let reason = result["deferred"]?.stringValue.map { " (\($0))" } ?? ""
+        call.answer(result, or: "expired memories deleted: \(result.integer("expired_deleted"))\(reason)")
     }
 
     static let archive = Subcommand(
