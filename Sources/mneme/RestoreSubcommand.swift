@@ -89,6 +89,18 @@ struct RestoreSubcommand: ParsableCommand {
         }
     }
 
+    private func warnAboutPeers(_ addresses: [String]) {
+        print(
+            "warning: federation peers will undo this restore: with --quorum-peers they delete and overwrite here "
+                + "whatever was deleted or overwritten since the backup. To keep the restored memories:")
+        print("  1. start without --quorum-peers, and run: mneme export > restored.json")
+        print("  2. restart with --quorum-peers, and have all memories sent again (NODE is this node's address):")
+        for address in addresses {
+            print("     curl -G -X DELETE NODE/cluster/v1/peers --data-urlencode \("address=\(address)".shellWord)")
+        }
+        print("  3. wait a minute, and run: mneme import restored.json --on-conflict replace")
+    }
+
     private func report(_ outcome: DirectoryRestore.Outcome) {
         guard !json else {
             var document = JSONObject()
@@ -98,6 +110,7 @@ struct RestoreSubcommand: ParsableCommand {
             document["index"] = .integer(Int64(clamping: outcome.lastIndex))
             document["memories"] = .integer(Int64(outcome.memories))
             document["node_id"] = .integer(Int64(clamping: outcome.nodeID))
+            document["peers"] = .array(outcome.peers.map { .string($0) })
             return print(document.text)
         }
         print(
@@ -108,6 +121,7 @@ struct RestoreSubcommand: ParsableCommand {
             print("it serves once all \(peers.count) founders run; each must print this same cluster name")
         }
         print("flags for TLS and keys are not restored: give them again, with --certs for this number and cluster name")
+        if !outcome.peers.isEmpty { warnAboutPeers(outcome.peers) }
         if outcome.expired > 0 {
             print(
                 "expired already, so that no list or recall shows them: \(outcome.expired) of \(outcome.memories) memories"

@@ -87,7 +87,7 @@ public struct BackupRestore: Sendable {
         try found(clusterName, on: MemoryMachine(store: store), in: work)
         let node = DirectoryRestore.Outcome(
             clusterName: clusterName, nodeID: nodeID, lastIndex: manifest.index, memories: counts.all,
-            expired: counts.expired)
+            expired: counts.expired, peers: counts.peers)
         return Outcome(manifest: manifest, node: node)
     }
 

@@ -32,6 +32,8 @@ public struct DirectoryRestore {
         public var memories: Int
         /// Of these, the ones whose lives have ended already.
         public var expired: Int
+        /// Addresses of the stores that the old cluster federated with.
+        public var peers: [String]
     }
 
     public struct Problem: Error, Sendable, CustomStringConvertible {
@@ -104,12 +106,12 @@ public struct DirectoryRestore {
         try DataDirectory.write(founding, disk: disk)
         return Outcome(
             clusterName: clusterName, nodeID: Self.nodeID, lastIndex: position.index.previous.rawValue,
-            memories: counts.all, expired: counts.expired)
+            memories: counts.all, expired: counts.expired, peers: counts.peers)
     }
 
     private func settle(
         _ refounding: ClusterRefounding, _ incarnation: UInt64, in work: String
-    ) throws -> (LogPosition, (all: Int, expired: Int)) {
+    ) throws -> (LogPosition, Counts) {
         let store = try MemoryStore.open(directory: "\(work)/store", options: StoreOptions())
         defer { store.close() }
         let disk = try PosixDisk(path: "\(work)/log")
@@ -121,11 +123,14 @@ public struct DirectoryRestore {
         return (position, try Self.counts(of: store))
     }
 
-    static func counts(of store: MemoryStore) throws(StoreError) -> (all: Int, expired: Int) {
+    typealias Counts = (all: Int, expired: Int, peers: [String])
+
+    static func counts(of store: MemoryStore) throws(StoreError) -> Counts {
         let now = Timestamp.text(nanoseconds: Int64(Date().timeIntervalSince1970 * 1_000_000_000))
         return try store.read { reader throws(StoreError) in
             let all = try reader.count()
-            return (all: all, expired: all - (try reader.namespaceCounts(now: now).reduce(0) { $0 + $1.count }))
+            let live = try reader.namespaceCounts(now: now).reduce(0) { $0 + $1.count }
+            return (all: all, expired: all - live, peers: try reader.peers().map(\.address))
         }
     }
 
