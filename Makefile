@@ -33,7 +33,7 @@ MULTILINGUAL_RERANKER := mmarco-mMiniLMv2-L12-H384-v1
 MUTANT_ARGUMENTS ?= --trials 3
 
 .PHONY: packages try-packages
-.PHONY: help demo test lint format build harness bench chaos matrix cases power failover mesh mesh-chaos sim explore mutants mutants-real membership upgrade \
+.PHONY: help demo test lint format build harness bench chaos matrix cases power failover mesh mesh-chaos mesh-titles mesh-sim sim explore mutants mutants-real membership upgrade \
     small-disks agents mcp-clients freshness fuzz model eval setup clean
 
 help: ## list the commands
@@ -166,6 +166,17 @@ mesh: setup ## put real nodes beside nodes of v0.6.3: away, hanging, an hour apa
 mesh-chaos: harness ## a cluster, a single node and two of v0.6.3 tell each other everything, with faults; all have to agree at the end
 	scripts/swift build -c release --product mneme-former-peer
 	@.build/release/mneme-jepsen run --workload mesh --nodes 3 --rate 60 --faults $(MESH_FAULTS) $(ARGUMENTS)
+
+mesh-titles: harness ## reuse and swap titles across the same stores, without and with delay; no acknowledged memory may be lost
+	scripts/swift build -c release --product mneme-former-peer
+	@for workload in titles titles-delayed; do \
+	    .build/release/mneme-jepsen run --workload $$workload --nodes 3 --faults $(MESH_FAULTS),stores-reject $(ARGUMENTS) || exit; \
+	done
+
+mesh-sim: setup ## the same workload on virtual time; ARGUMENTS='--seed 7 --trace' for one seed
+	@scripts/packages fetch
+	scripts/swift build -c release --product mneme-mesh-sim
+	@.build/release/mneme-mesh-sim $(or $(ARGUMENTS),--count 500)
 
 explore: setup ## drive the consensus core through every interleaving of small clusters
 	@scripts/packages fetch

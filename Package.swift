@@ -258,6 +258,21 @@ let package = Package(
             dependencies: ["Fuzzers", .product(name: "ArgumentParser", package: "swift-argument-parser")],
             path: "jepsen-like/mneme-fuzz"),
 
+        // Federated stores on virtual time.
+        .target(
+            name: "MeshSimulator",
+            dependencies: [
+                "API", "Exchange", "Federation", "FormerPeer", "Fuzzers", "HTTP", "JSON", "Judges", "Operations",
+                "RaftCore", "Service", "StateMachine", nioCore,
+            ],
+            path: "jepsen-like/MeshSimulator"),
+        .executableTarget(
+            name: "mneme-mesh-sim",
+            dependencies: [
+                "MeshSimulator", "StateMachine", .product(name: "ArgumentParser", package: "swift-argument-parser"),
+            ],
+            path: "jepsen-like/mneme-mesh-sim"),
+
         // Questions with known answers.
         .executableTarget(
             name: "mneme-eval",
@@ -294,7 +309,9 @@ let package = Package(
             ]),
         .testTarget(
             name: "StoreSimulationTests",
-            dependencies: ["StoreSimulation", "Simulator", "Raft", "StateMachine", "StoreMachine", "JSON"],
+            dependencies: [
+                "StoreSimulation", "MeshSimulator", "Simulator", "Raft", "StateMachine", "StoreMachine", "JSON",
+            ],
             exclude: ["Fixtures"]),
         .testTarget(
             name: "JepsenLikeTests", dependencies: ["Simulator", "Checkers", "ModelChecker", "Raft", "RaftCore"]),

@@ -16,9 +16,17 @@ struct FederatedService<Base: MemoryService>: MemoryService {
     ) async throws(ServiceError) -> Committed {
         var committed = try await base.submit(envelope, timeoutMilliseconds: timeoutMilliseconds)
         if envelope.command.waitsForPeers, committed.outcome.isToldToPeers, canTellPeers {
-            committed.quorum = await gate.wait(forIndex: committed.index)
+            committed.quorum = await gate.wait(forIndex: await firstIndex(of: envelope, committed))
         }
         return committed
+    }
+
+    /// A repeated request changes nothing, so it waits for the entry of its first attempt.
+    private func firstIndex(of envelope: CommandEnvelope, _ committed: Committed) async -> UInt64 {
+        guard envelope.idempotency != nil, gate.options.quorumWrites > 1 else { return committed.index }
+        // The write is committed, so a failed read must not fail it. It then waits for the newest change.
+        let first = try? await base.read { (reader) throws(StoreError) in try reader.firstIndex(of: envelope) }
+        return first ?? committed.index
     }
 
     /// Below that level there is no stream to tell them from: peers wait until every member runs this build, and no write

@@ -19,19 +19,15 @@ struct PeerConnection: Sendable {
             on: loops.next())
     }
 
-    /// - Parameters:
-    ///   - target: path and query behind the peer's base address.
-    ///   - key: of v0.6.3: names the item, in any script.
-    func send(
-        _ method: String, _ target: String, body: [UInt8] = [], key: String? = nil, timeoutMilliseconds: Int64
-    ) async throws(ExchangeError) -> HTTPResponse {
+    func send(_ request: PeerRequest) async throws(ExchangeError) -> HTTPResponse {
         try await connection.exchange(
-            request(method, target, body: body, key: key), timeoutMilliseconds: timeoutMilliseconds)
+            encoded(request.method, request.target, body: request.body, key: request.key),
+            timeoutMilliseconds: request.timeoutMilliseconds)
     }
 
     func close() async { await connection.close() }
 
-    private func request(_ method: String, _ target: String, body: [UInt8], key: String?) -> ByteBuffer {
+    private func encoded(_ method: String, _ target: String, body: [UInt8], key: String?) -> ByteBuffer {
         var head = "\(method) \(peer.path)\(target) HTTP/1.1\r\nHost: \(peer.endpoint)\r\n"
         head += "X-Agent-Id: \(options.sender)\r\nX-Peer-Id: \(options.sender)\r\n"
         if let apiKey = options.apiKey { head += "X-API-Key: \(apiKey)\r\n" }

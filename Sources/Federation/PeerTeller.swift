@@ -16,27 +16,31 @@ struct PeerTeller: Sendable {
     private static let pauseMillisecondsMax: Int64 = 10_000
     /// While nothing happens, how often the peer is looked at again all the same.
     private static let idleMilliseconds: Int64 = 30_000
-    /// What it refused is told once more after this, and then ever more rarely: a full disk looks like a refusal.
-    private static let parkedPauseNanoseconds: UInt64 = 60_000_000_000
-    private static let parkedPauseDoublingsMax: UInt64 = 10
+    /// Initial backoff before rejected items are retried. A rejection can be temporary, as when the peer's disk is full.
+    private static let parkedPauseNanoseconds: UInt64 = 5_000_000_000
+    private static let parkedPauseDoublingsMax: UInt64 = 13
     private static let parkedMax = 200
     /// A failure is the second one if the try began so soon after the one before. How long it took does not count: a peer
     /// that hangs fails late.
     private static let secondTryNanoseconds: UInt64 = 2_000_000_000
 
-    let address: String
+    /// A new leader takes over postponed rows only if they are this recent, since the peer may have deleted older ones.
+    private static let takeoverNanoseconds: Int64 = 60_000_000_000
+
+    let peer: PeerContext
     /// Every change with a higher number was made while this node led.
     let startChange: Int64
     let options: FederationOptions
-    let service: any MemoryService
-    let delivery: PeerDelivery
     let watch: StandingWatch
     let notes: PeerNotes
     let health: PeerHealth
     let clock: any Clock
     let logger: Logger
+    private var address: String { peer.address }
+    private var service: any MemoryService { peer.service }
 
     private struct Progress {
+        var sender: PeerSender
         var position: Int64
         var copy: StoreCopy?
         /// Until then writes wait that the peer has only when the copy is done: what is told beside it counts later.
@@ -68,6 +72,8 @@ struct PeerTeller: Sendable {
             case copy
             /// What the peer refused before; these are their changes.
             case parked([Int64])
+            /// Only rows that the sender has postponed.
+            case relay
             case idle
         }
     }
@@ -96,30 +102,45 @@ struct PeerTeller: Sendable {
         let last = watch.current.lastChange
         let copy = StoreCopy(through: last, isKnown: true, acked: 0, ackedAt: nil)
         notes.add(.init(address: address, copy: copy.text))
-        return Progress(position: last, copy: copy, countsFrom: afterDeadline, parkedAt: clock.monotonicNanoseconds())
+        return Progress(
+            sender: PeerSender(peer), position: last, copy: copy, countsFrom: afterDeadline,
+            parkedAt: clock.monotonicNanoseconds())
     }
 
     private func begun() async throws(ServiceError) -> Progress {
         let (address, now) = (address, clock.monotonicNanoseconds())
         // A copy must hold all that earlier leaders did, which a node that was just elected may not have applied.
         _ = try await service.readBarrier(.linearizable, timeoutMilliseconds: Int(Self.pauseMillisecondsMax))
-        let peer = try await service.read { (reader) throws(StoreError) in
+        let known = try await service.read { (reader) throws(StoreError) in
             try reader.peers().first { $0.address == address }
         }
-        guard let peer else {
+        var sender = PeerSender(peer)
+        guard let known else {
             // A new peer gets a copy of what was there. A copy shows no deletions, so the stream takes over where this
             // node began to lead. Earlier changes are not replayed: they could undo what the peer has done since.
             let copy = StoreCopy(through: startChange, isKnown: false, acked: 0, ackedAt: nil)
             notes.add(.init(address: address, copy: copy.text))
-            return Progress(position: startChange, copy: copy, countsFrom: afterDeadline, parkedAt: now)
+            return Progress(sender: sender, position: startChange, copy: copy, countsFrom: afterDeadline, parkedAt: now)
         }
-        guard !peer.copy.isEmpty, let copy = StoreCopy(text: peer.copy) else {
-            return Progress(position: peer.acked, parkedAt: now)
+        sender.postpone(try await recentItems(through: known.acked))
+        guard !known.copy.isEmpty, let copy = StoreCopy(text: known.copy) else {
+            return Progress(sender: sender, position: known.acked, parkedAt: now)
         }
-        let hasBegun = peer.acked >= copy.through
+        let hasBegun = known.acked >= copy.through
         return Progress(
-            position: max(peer.acked, copy.through), copy: copy, countsFrom: hasBegun ? 0 : afterDeadline,
-            parkedAt: now)
+            sender: sender, position: max(known.acked, copy.through), copy: copy,
+            countsFrom: hasBegun ? 0 : afterDeadline, parkedAt: now)
+    }
+
+    /// The items of the last moments before the peer's position, which the previous leader may have postponed.
+    private func recentItems(through acked: Int64) async throws(ServiceError) -> [PushItem] {
+        let (address, earliest) = (address, peer.nowNanoseconds() - Self.takeoverNanoseconds)
+        return try await service.read { (reader) throws(StoreError) in
+            let changes = try reader.changes(through: acked, limit: StoreReader.limitMax)
+            let start = max(earliest, (changes.first?.atNanoseconds ?? 0) - 2 * PeerSender.relayDelayNanoseconds)
+            let recent = changes.prefix { $0.atNanoseconds > start }.filter { $0.origin != nil }
+            return try reader.pushItems(recent.reversed(), for: address)
+        }
     }
 
     /// When nobody waits any more for what is written now.
@@ -133,17 +154,27 @@ struct PeerTeller: Sendable {
         let work = try await work(progress, nowNanoseconds: start)
         if case .idle = work.step {
             let (address, position, isNoted) = (address, progress.position, progress.isNoted)
-            _ = await watch.wait(milliseconds: Self.idleMilliseconds) { standing in
+            let relayWait = progress.sender.postponedWait.map { $0 / 1_000_000 + 1 }
+            let parkedWait = progress.parkedAt > start ? Int64((progress.parkedAt - start) / 1_000_000) + 1 : nil
+            let wait = [relayWait, parkedWait].compactMap(\.self).reduce(Self.idleMilliseconds, min)
+            _ = await watch.wait(milliseconds: wait) { standing in
                 standing.lastChange > position || (isNoted && standing.peers[address] == nil)
             }
             return
         }
         do throws(PeerFailure) {
-            let parked = try await delivery.deliver(work.items)
+            var parked = try await progress.sender.send(work.items)
+            if let copy = progress.copy, copy.stage == .archived, work.copy?.stage == .memories {
+                parked += try await progress.sender.repairAllTitles(asChange: copy.through)
+            }
             if !work.items.isEmpty { health.succeeded(address) }
             if case .parked(let changes) = work.step {
                 let unparked = Set(changes).subtracting(parked.map(\.change)).sorted()
-                if !unparked.isEmpty { notes.add(.init(address: address, unparked: unparked)) }
+                // Postponed rows go with any step, and may be refused for the first time.
+                let fresh = parked.filter { !changes.contains($0.change) }
+                if !unparked.isEmpty || !fresh.isEmpty {
+                    notes.add(.init(address: address, parked: fresh, unparked: unparked))
+                }
                 return progress.parkedWereTold(!unparked.isEmpty, nowNanoseconds: clock.monotonicNanoseconds())
             }
             for item in parked {
@@ -161,7 +192,7 @@ struct PeerTeller: Sendable {
         switch work.step {
         case .news: isNews = true
         case .copyBegins: countsFrom = afterDeadline
-        case .copy, .parked, .idle: break
+        case .copy, .parked, .relay, .idle: break
         }
         let isCopying = progress.copy != nil
         (progress.position, progress.copy, progress.countsFrom) = (work.position, work.copy, countsFrom)
@@ -181,6 +212,7 @@ struct PeerTeller: Sendable {
         let (address, position, copy) = (address, progress.position, progress.copy)
         let isTurnOfCopy = progress.isTurnOfCopy
         let isTurnOfParked = copy == nil && now >= progress.parkedAt
+        let isRelayDue = progress.sender.postponedWait == 0
         return try await service.read { (reader) throws(StoreError) in
             let page = try reader.changes(after: position, limit: Self.pageMax)
             if page.hasGap {
@@ -200,11 +232,11 @@ struct PeerTeller: Sendable {
                 let changes = try reader.parkedChanges(of: address, limit: Self.parkedMax)
                 if !changes.isEmpty {
                     return Work(
-                        items: try reader.pushItems(changes, for: address), position: position, copy: nil,
+                        items: try reader.pushItems(retrying: changes, for: address), position: position, copy: nil,
                         step: .parked(changes.map(\.number)))
                 }
             }
-            guard let copy else { return Work(items: [], position: position, step: .idle) }
+            guard let copy else { return Work(items: [], position: position, step: isRelayDue ? .relay : .idle) }
             let (items, next) = try copy.page(reader)
             return Work(items: items, position: position, copy: next, step: .copy)
         }

@@ -10,7 +10,7 @@ struct QuorumGate: Sendable {
     let options: FederationOptions
     let watch: StandingWatch
 
-    /// - Parameter index: of the entry that this node has just applied.
+    /// - Parameter index: of an entry that this node has applied.
     func wait(forIndex index: UInt64) async -> QuorumStanding {
         let needed = options.quorumWrites
         // v0.6.3 waits for the first peer all the same, and for the whole deadline when it hangs.
@@ -19,7 +19,7 @@ struct QuorumGate: Sendable {
         // A write of a cluster's first moments comes before there is a stream, and reaches a peer with its copy. Zero is
         // where a peer stands that has taken nothing, so it must not be enough.
         let newest = max(1, watch.current.lastChange)
-        // Everything the entry did; what came later only if it did nothing, as for a repeated request.
+        // Everything the entry did; the newest change if it did nothing.
         let end = min(newest, Change.number(index: index + 1) - 1)
         let begin = min(newest, Change.number(index: index))
         @Sendable func count(_ standing: PeerStanding) -> (acks: Int, decided: Int) {

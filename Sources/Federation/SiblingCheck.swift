@@ -51,7 +51,8 @@ final class SiblingCheck: Sendable {
 
     private func hasSameLog(at index: UInt64) async throws(ExchangeError) -> Bool {
         guard let own = await digest(at: index) else { return false }
-        let answer = try await connection.send("GET", "/cluster/v1/digests", timeoutMilliseconds: 2_000)
+        let answer = try await connection.send(
+            PeerRequest(method: "GET", target: "/cluster/v1/digests", timeoutMilliseconds: 2_000))
         guard answer.status == 200 else { return false }
         let document: JSONValue
         do throws(JSONError) { document = try JSONValue.parse(answer.bodyBytes) } catch { return false }

@@ -49,7 +49,7 @@ struct StoreCopy: Hashable, Sendable {
         // Each under a number of its own, so that every one that is refused can be named.
         let items = found.map { item in
             var item = item
-            item.change = number(for: item)
+            item.changes[0].number = number(for: item)
             return item
         }
         return (items, next)
@@ -68,19 +68,24 @@ struct StoreCopy: Hashable, Sendable {
         switch stage {
         case .tombstones:
             let found = try reader.tombstones(after: Int64(field(0)) ?? 0, id: field(2), limit: Self.pageMax)
-            let items = found.map { PushItem.text(.deletions, change, $0.id) }
+            let items = try found.map { tombstone throws(StoreError) in
+                try reader.removalItem(Change(number: through, kind: .deleted, id: tombstone.id))
+            }
             guard found.count == Self.pageMax, let last = found.last else {
                 return (items, at(.archived, [field(1)]))
             }
             return (items, at(.tombstones, ["\(last.number)", field(1), last.id]))
         case .archived:
             let found = try reader.archivedIDs(after: field(0), id: field(1), limit: Self.pageMax)
-            let items = found.map { PushItem.text(.archives, change, $0.id) }
+            var items: [PushItem] = []
+            for row in found where try reader.isArchivedForPeers(row.id) {
+                items.append(try reader.removalItem(Change(number: through, kind: .archived, id: row.id)))
+            }
             guard found.count == Self.pageMax, let last = found.last else { return (items, at(.memories, [])) }
             return (items, at(.archived, [last.archivedAt, last.id]))
         case .memories:
             let found = try reader.memories(afterRow: Int64(field(0)) ?? 0, limit: Self.pageMax)
-            let items = found.map { PushItem.memory($0.memory, change) }
+            let items = try found.map { row throws(StoreError) in try reader.item(row.memory, change) }
             guard found.count == Self.pageMax, let last = found.last else { return (items, at(.links, [])) }
             return (items, at(.memories, ["\(last.row)"]))
         case .links:
@@ -92,7 +97,7 @@ struct StoreCopy: Hashable, Sendable {
             return (items, at(.links, [last.sourceID, last.targetID, last.relation]))
         case .standards:
             let found = try reader.standardBindings(after: field(0), limit: Self.pageMax)
-            let items = found.map { PushItem.standard($0, change) }
+            let items = found.map { PushItem.standard($0, Change(number: through, kind: .standardSet, id: "")) }
             guard found.count == Self.pageMax, let last = found.last else { return (items, at(.pendings, [])) }
             return (items, at(.standards, [last.namespace]))
         case .pendings:

@@ -16,7 +16,7 @@ import Testing
     @Test func `numbers that have been in a log keep their level`() {
         let numbers: [UInt16: [Int]] = [
             0: Array(1...6), 2: Array(16...35), 3: [48, 49, 50, 51, 56, 57], 4: [64], 5: [65, 66, 67, 68],
-            6: [69, 70, 71],
+            6: [69, 70, 71], 8: [80],
         ]
         for (level, known) in numbers {
             for number in known { #expect(CommandDecoder.byNumber[number]?.featureLevel == level) }

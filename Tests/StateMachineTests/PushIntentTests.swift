@@ -90,7 +90,7 @@ import Testing
         let test = try Self.store()
         try test.apply(.store(storing("mine", title: "t", at: 100)))
         try test.apply(.store(storing("other", title: "u", at: 100)))
-        try Self.push(test, at: 200) { $0.memories = [Self.row("theirs", at: 90)] }
+        try Self.push(test, at: 200) { $0.memories = [Self.row("theirs", at: 110)] }
         let link = LinkKey(sourceID: "theirs", targetID: "other", relation: "related_to")
         #expect(try Self.push(test, at: 201) { $0.links = [link] }.links == 1)
         #expect(try test.read { reader throws(StoreError) in try reader.links(of: "mine").count } == 1)

@@ -34,6 +34,12 @@ public final class FormerPeer: Sendable {
         senderID = "host:" + (options.hostName ?? FormerPeer.machineName())
     }
 
+    /// A node that never listens and has no peers, for a simulator that carries its requests and owns its clock.
+    public convenience init(clockNanoseconds: @escaping @Sendable () -> Int64) {
+        self.init()
+        rows.withLock { $0.machineClock = clockNanoseconds }
+    }
+
     // MARK: life
 
     /// Reads its file, listens, and begins to catch up. A node starts once.
@@ -171,6 +177,15 @@ public final class FormerPeer: Sendable {
         let type = body == nil ? [] : [PeerHeader("content-type", "application/json")]
         return try await PeerCall.send(
             method, url + path, headers: type + headers, body: body?.encoded(), timeout: timeout)
+    }
+
+    /// Handles a request without a socket.
+    /// - Returns: nil if an injected fault withholds the reply.
+    public func handle(_ method: String, _ target: String, body: [UInt8]) async -> PeerReply? {
+        let headers = [PeerHeader("content-type", "application/json")]
+        let request = PeerRequest(method: method, target: target, headers: headers, body: body, isTooLarge: false)
+        guard case .reply(let reply) = await answer(request) else { return nil }
+        return reply
     }
 
     private static func nanoseconds(_ duration: Duration) -> Int64 {

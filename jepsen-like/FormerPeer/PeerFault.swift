@@ -10,6 +10,10 @@ public struct PeerFault: Hashable, Sendable {
         case error
         /// 401, as from a node with an API key; nothing is applied.
         case unauthorized
+        /// 413 for a push, as from a proxy with a small body limit; nothing is applied. Rows can still be fetched.
+        case rejection
+        /// 200 with an `ids` array that lacks the pushed id; nothing is applied.
+        case wrongIDs
         /// The request is read and forgotten; no answer, ever.
         case hang
         /// Applied at once, answered after the delay.
@@ -40,6 +44,7 @@ public struct PeerFault: Hashable, Sendable {
         case "none": return nil
         case "error": kind = .error
         case "unauthorized": kind = .unauthorized
+        case "rejection": kind = .rejection
         case "hang": kind = .hang
         case "slow-answer": kind = .slowAnswer(delay)
         case "hold": kind = .hold(delay)
@@ -48,7 +53,8 @@ public struct PeerFault: Hashable, Sendable {
         case let name:
             throw ShapeError(
                 path: "fault",
-                reason: "`\(name)` is none of none, error, unauthorized, hang, slow-answer, hold, lost-answer, cut-off")
+                reason: "`\(name)` is none of none, error, unauthorized, rejection, hang, slow-answer, hold, "
+                    + "lost-answer, cut-off")
         }
         return PeerFault(kind, times: try fields.optional("times", Read.integer))
     }

@@ -13,13 +13,13 @@ public final class FuzzStore: MemoryService {
     /// Why the store refused a command that the API let through; that must not happen.
     private let failure = Mutex<String?>(nil)
 
-    public init() throws {
+    public init(featureLevel: UInt16 = FeatureLevel.max) throws {
         directory =
             FileManager.default.temporaryDirectory.appendingPathComponent("mneme-fuzz-\(UUID().uuidString)").path
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
         store = try MemoryStore.open(directory: directory + "/store", options: StoreOptions())
         _ = try store.apply([
-            LogCommand(index: 1, term: 1, kind: .configuration(featureLevel: FeatureLevel.max), command: [1])
+            LogCommand(index: 1, term: 1, kind: .configuration(featureLevel: featureLevel), command: [1])
         ])
     }
 

@@ -27,24 +27,28 @@ enum TransferDescriptions {
         "created?": .count, "replaced?": .count, "skipped?": .count, "unchanged?": .count, "notes?": .texts,
     ]).named("ImportReport")
 
+    private static let presenceTimes = Shape.map(.time)
+
     private static let push: Shape = [
         "sender_agent_id": .text, "memories": .list(.memory), "dry_run?": .dryRun, "deletions?": .texts,
         "archives?": .texts, "restores?": .texts, "links?": .list(.link), "link_removals?": .list(.linkKey),
         "link_ends?": rows, "pendings?": .list(.pendingAction), "namespace_meta?": rows, "entity_aliases?": rows,
         "pending_decisions?": .list(["id": .text, "approved": .flag, "decider": .text]),
-        "namespace_meta_clears?": .texts,
+        "namespace_meta_clears?": .texts, "sender_store_id?": .text, "removal_times?": presenceTimes,
+        "revival_times?": presenceTimes,
     ]
 
     private static let pushed: Shape = [
         "applied": .count, "deleted": .count, "archived": .count, "restored": .count, "links_applied": .count,
         "pendings_applied": .count, "pending_decisions_applied": .count, "namespace_meta_applied": .count,
         "namespace_meta_cleared": .count, "noop": .count, "skipped": .count, "dry_run": .flag,
-        "receiver_agent_id": .text, "receiver_clock": ["entries": .map(.text)],
+        "receiver_agent_id": .text, "receiver_clock": ["entries": .map(.text)], "store_id?": .text,
     ]
 
     private static let changed: Shape = [
         "memories": .list(.memory), "count": .count, "limit": .count, "updated_since": .text.orNull,
         "earliest_updated_at": .time.orNull, "latest_updated_at": .time.orNull, "after_id?": .text,
+        "revival_times?": presenceTimes, "store_id?": .text,
     ]
 
     static let all: [RouteDescription] = [

@@ -14,7 +14,13 @@ enum SyncRoutes {
     private static func push(_ call: RouteCall) async throws -> APIResponse {
         let push = try decode(call.body())
         let result = try await call.operations.take(push, call.caller)
-        return result.answer(200, result.value.report.json(receiver: result.value.receiver, isDryRun: push.isDryRun))
+        let report = result.value.report.json(receiver: result.value.receiver, isDryRun: push.isDryRun)
+        return result.answer(200, report.adding("store_id", push.storeID == nil ? nil : storeID(call)))
+    }
+
+    /// Only other Mneme stores are shown the id, so that responses to v0.6.3 keep their exact fields.
+    private static func storeID(_ call: RouteCall) -> JSONValue? {
+        call.operations.peers?.storeID().map { .string($0) }
     }
 
     private static func since(_ call: RouteCall) async throws -> APIResponse {
@@ -31,8 +37,11 @@ enum SyncRoutes {
             "latest_updated_at": .nullable(memories.last?.updatedAt), "limit": .count(found.value.limit),
             "updated_since": .nullable(asked),
         ]
+        let revivals = found.value.revivals
         return try await call.answer(
-            fields.adding("after_id", afterID.map { .string(memories.last?.id ?? $0) }),
+            fields.adding("after_id", afterID.map { .string(memories.last?.id ?? $0) })
+                .adding("revival_times", revivals.isEmpty ? nil : revivals.json)
+                .adding("store_id", afterID == nil ? nil : storeID(call)),
             lists: ["memories": ListMember(.loaded(memories)) { $0.memory($1.forPeers) }], at: found.stamp)
     }
 
@@ -69,6 +78,9 @@ enum SyncRoutes {
             try InvalidateCommand(key: $0.linkKey(), validUntil: $0.requiredStoredTime("valid_until"))
         }
         push.aliases = try items("entity_aliases").map { try $0.alias() }
+        push.storeID = try fields.optionalText("sender_store_id")
+        push.removalTimes = try fields.presenceTimes("removal_times")
+        push.revivalTimes = try fields.presenceTimes("revival_times")
         return push
     }
 }

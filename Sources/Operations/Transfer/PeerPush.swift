@@ -20,6 +20,10 @@ public struct PeerPush: Sendable {
     public var unlinks: [LinkKey] = []
     public var ends: [InvalidateCommand] = []
     public var aliases: [ImportedAlias] = []
+    /// Identifies the sender if it is a Mneme store. The times count only with it.
+    public var storeID: String?
+    public var removalTimes: [PresenceTime] = []
+    public var revivalTimes: [PresenceTime] = []
 
     public init(sender: String) { self.sender = sender }
 
@@ -31,6 +35,7 @@ public struct PeerPush: Sendable {
             ("restores", restores.count), ("pendings", pendings.count), ("pending_decisions", decisions.count),
             ("namespace_meta", standards.count), ("namespace_meta_clears", clears.count),
             ("link_removals", unlinks.count), ("link_ends", ends.count), ("entity_aliases", aliases.count),
+            ("removal_times", removalTimes.count), ("revival_times", revivalTimes.count),
         ]
         return counts.first { $0.1 > Self.itemsMax }?.0
     }
@@ -62,6 +67,8 @@ extension PeerPush {
         first.restores = valid(restores, Validation.id)
         let keys = valid(links, Validation.link)
         first.links = Array(keys.prefix(CommandLimits.idsMax))
+        first.removalTimes = storeID == nil ? [] : removalTimes.filter { Validation.id($0.id) == nil }
+        first.revivalTimes = storeID == nil ? [] : revivalTimes.filter { Validation.id($0.id) == nil }
         var commands = [first]
         for start in stride(from: CommandLimits.idsMax, to: keys.count, by: CommandLimits.idsMax) {
             var next = PushCommand(sender: sender, receiver: receiver, at: at)
@@ -90,6 +97,7 @@ extension PeerPush {
             Validation.link($0.key) ?? Validation.timestamp($0.validUntil, "valid_until")
         }
         commands[last].aliases = valid(aliases, Validation.alias)
+        for place in commands.indices { commands[place].storeID = storeID }
         return (commands, skipped)
     }
 }

@@ -4,10 +4,13 @@
 public struct PeerFacts: Sendable {
     public var quorumWrites: Int
     var health: PeerHealth
+    /// Identifies this cluster to other Mneme stores; nil until the cluster has an identity.
+    public var storeID: @Sendable () -> String?
 
-    public init(quorumWrites: Int, health: PeerHealth) {
+    public init(quorumWrites: Int, health: PeerHealth, storeID: @escaping @Sendable () -> String? = { nil }) {
         self.quorumWrites = quorumWrites
         self.health = health
+        self.storeID = storeID
     }
 }
 
@@ -36,13 +39,16 @@ extension MemoryOperations {
         }
         let (claimed, now) = (caller.name?.nonEmpty, now())
         try check(claimed.flatMap(Validation.agentID), of: "x-agent-id")
+        try check(push.storeID.flatMap(Validation.agentID), of: "sender_store_id")
+        var push = push
+        if service.featureLevel() < FeatureLevel.integrity { push.storeID = nil }
         let (commands, skipped) = push.commands(receiver: claimed ?? "", at: now.text, freshID: freshID)
         var (report, stamp) = (PushReport(), StateStamp?.none)
         report.skipped = skipped
         if push.isDryRun {
             report.noop = commands.reduce(0) { $0 + $1.dryRunCount }
-            report.clock = try await read("clocks", caller) { (reader) throws(StoreError) in
-                try reader.clock(receiver: claimed ?? "", sender: push.sender)
+            report.clock = try await read("clocks", caller) { [sender = push.sender] (reader) throws(StoreError) in
+                try reader.clock(receiver: claimed ?? "", sender: sender)
             }.value
         }
         for command in commands where !push.isDryRun {
@@ -57,12 +63,15 @@ extension MemoryOperations {
     /// - Parameter afterID: reads on among rows of one time. With nil, a page ends only between two times.
     public func changedMemories(
         since: String?, afterID: String?, limit: Int?, _ caller: Caller
-    ) async throws(OperationError) -> Stamped<(memories: [Memory], limit: Int)> {
+    ) async throws(OperationError) -> Stamped<(memories: [Memory], limit: Int, revivals: [PresenceTime])> {
         try Self.refusePosition(caller)
         let limit = min(limit ?? Self.sinceDefault, StoreReader.limitMax)
         return try await query("memories since", caller, needs: .sync) { (reader, _) throws(StoreError) in
-            guard let afterID else { return (try reader.memories(updatedAfter: since, limit: limit), limit) }
-            return (try reader.memories(updatedSince: since, afterID: afterID, limit: limit), limit)
+            guard let afterID else { return (try reader.memories(updatedAfter: since, limit: limit), limit, []) }
+            let memories = try reader.memories(updatedSince: since, afterID: afterID, limit: limit)
+            var revivals: [PresenceTime] = []
+            for memory in memories { if let time = try reader.presenceTime(of: memory.id) { revivals.append(time) } }
+            return (memories, limit, revivals)
         }
     }
 

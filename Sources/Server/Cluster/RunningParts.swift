@@ -213,6 +213,10 @@ struct RunningParts {
         guard let options = configuration.federation, let tls = certificates.forFederation else { return nil }
         return Federation(
             options: options, service: service, store: store,
+            storeID: {
+                let identity = node.status.configuration.identity
+                return identity == 0 ? nil : String(identity, radix: 16)
+            },
             leadsSince: {
                 let status = node.status
                 return status.role == .leader ? status.lastTermStart.rawValue : nil
@@ -239,7 +243,9 @@ struct RunningParts {
                 timeToLive: configuration.timeToLive, archivesOnCollect: configuration.archivesOnCollect,
                 door: configuration.doorOptions,
                 removalStepBytes: directory.storage.budget.removalStepBytes, logger: logger),
-            peers: federation.map { PeerFacts(quorumWrites: $0.options.quorumWrites, health: $0.health) },
+            peers: federation.map {
+                PeerFacts(quorumWrites: $0.options.quorumWrites, health: $0.health, storeID: $0.storeID)
+            },
             backups: NodeBackups(store: store, applyLane: threads.lanes.apply, facts: service.facts, logger: logger))
         let traces = TraceLog(logger: logger) {
             let status = node.status

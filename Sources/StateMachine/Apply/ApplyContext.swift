@@ -15,6 +15,7 @@ final class ApplyContext {
     var deliveriesCount: Int64 = 0
     var vectorsCount: Int64 = 0
     var nameKeysCount: Int64 = 0
+    var mayHaveClaims = false
     /// nil until the store has the tables of feature level 3.
     var changeCounters: ChangeCounters?
     var peerStanding = PeerStanding()
@@ -74,6 +75,7 @@ final class ApplyContext {
         vectorsCount = try database.integer("SELECT count(*) FROM vectors")
         if meta.hasKeys { keys = try KeyRing(database, index: index) }
         models = try ModelStanding(database)
+        if meta.hasIntegrityRules { mayHaveClaims = try database.integer("SELECT count(*) FROM title_claims") > 0 }
         try countChanges()
     }
 

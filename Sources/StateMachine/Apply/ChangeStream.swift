@@ -111,6 +111,7 @@ extension ApplyContext {
 
     private func noteRemoved(through number: Int64) throws(StoreError) {
         try forgetAskers(before: number)
+        try forgetVersionOwners(before: number)
         let values: [Value] = [.integer(1), .integer(number)]
         if try row("SELECT 1 FROM changes_removed", [], { _ in true }) == nil {
             try insert(.changesRemoved, values)
@@ -121,23 +122,24 @@ extension ApplyContext {
 
     // MARK: tombstones
 
-    func isBuried(_ id: String) throws(StoreError) -> Bool {
-        try row("SELECT 1 FROM tombstones WHERE id = ?1", [.text(id)]) { _ in true } ?? false
-    }
+    func isBuried(_ id: String) throws(StoreError) -> Bool { try database.hasTombstone(id) }
 
     func bury(_ id: String) throws(StoreError) {
         let values: [Value] = [.text(id), .integer(Change.number(index: index))]
         if try isBuried(id) { return try update(.tombstones, values) }
         try insert(.tombstones, values)
+        try advancePresenceTime(of: id)
         changeCounters?.tombstones += 1
         guard let counters = changeCounters, counters.tombstones > ChangeLimits.tombstonesMax else { return }
         let oldest = try rows(
             "SELECT id FROM tombstones ORDER BY number LIMIT ?1", [.count(ChangeLimits.removedTogether)]
         ) { $0.text(0) }
-        for id in oldest { try unbury(id) }
+        for id in oldest {
+            try unbury(id)
+            try forgetPresenceTime(of: id)
+        }
     }
 
-    /// Somebody here brought the id back on purpose: from the archive, or by an import.
     func unbury(_ id: String) throws(StoreError) {
         guard changeCounters != nil, try isBuried(id) else { return }
         try remove(.tombstones, key: [.text(id)])
@@ -148,7 +150,7 @@ extension ApplyContext {
 
     /// Another store has the memory under an id of its own.
     func noteOtherID(_ id: String, of memoryID: String) throws(StoreError) {
-        let known = try row("SELECT memory_id FROM other_ids WHERE id = ?1", [.text(id)]) { $0.text(0) }
+        let known = try database.holderID(of: id)
         guard !known.hasSameBytes(as: memoryID) else { return }
         if known == nil {
             try insert(.otherIDs, [.text(id), .text(memoryID)])
@@ -161,7 +163,7 @@ extension ApplyContext {
     /// The id under which this store has what another one calls so.
     func ownID(of id: String) throws(StoreError) -> String {
         guard let counters = changeCounters, counters.otherIDs > 0, try memory(id: id) == nil else { return id }
-        return try row("SELECT memory_id FROM other_ids WHERE id = ?1", [.text(id)]) { $0.text(0) } ?? id
+        return try database.holderID(of: id) ?? id
     }
 
     /// The id stands for a memory of its own from now on.
@@ -172,16 +174,18 @@ extension ApplyContext {
         changeCounters?.otherIDs -= 1
     }
 
+    func otherIDs(of memoryID: String) throws(StoreError) -> [String] {
+        guard let counters = changeCounters, counters.otherIDs > 0 else { return [] }
+        return try rows("SELECT id FROM other_ids WHERE memory_id = ?1 ORDER BY id", [.text(memoryID)]) { $0.text(0) }
+    }
+
     /// What leaves here leaves there too; by its own id alone the others would keep it, and tell of it again.
     func recordOtherIDs(_ kind: ChangeKind, of memoryID: String) throws(StoreError) {
-        guard let counters = changeCounters, counters.otherIDs > 0 else { return }
-        let ids = try rows("SELECT id FROM other_ids WHERE memory_id = ?1 ORDER BY id", [.text(memoryID)]) {
-            $0.text(0)
-        }
-        for id in ids {
+        for id in try otherIDs(of: memoryID) {
             try remove(.otherIDs, key: [.text(id)])
             changeCounters?.otherIDs -= 1
             guard try memory(id: id) == nil else { continue }
+            try dropClaim(of: id)
             if kind == .deleted || kind == .archived { try record(kind, id: id, detail: Change.otherID) }
         }
     }

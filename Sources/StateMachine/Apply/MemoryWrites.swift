@@ -20,6 +20,9 @@ extension ApplyContext {
         try removeStandards(of: existing.memory.id)
         let memory = existing.memory
         if meta.hasRules { try removeIfPresent(.setLives, key: [.text(memory.id)]) }
+        try dropClaim(of: memory.id)
+        // The tombstone comes first, because its time has to follow that of a revival, which `forgetPast` would remove.
+        if meta.hasIntegrityRules, kind == .deleted { try bury(memory.id) }
         try forgetPast(of: memory.id, in: memory.namespace)
         try record(kind, id: memory.id, other: memory.namespace, before: isArchived ? nil : memory)
         try recordOtherIDs(kind, of: memory.id)
@@ -59,6 +62,8 @@ extension ApplyContext {
         try digest.memoryWritten(row: row, memory)
         try vectorize(newRow: row, memory)
         try addNameKey(row: row, memory)
+        try noteLocalVersion(memory)
+        if kind == .restored { try noteVersionOwner(memory.restoreFingerprint, id: memory.id, isFirstHand: true) }
         try record(kind, id: memory.id, other: memory.namespace)
     }
 
@@ -89,8 +94,17 @@ extension ApplyContext {
                 try noteFormerID(old.id, in: old.namespace)
             }
         }
+        try noteLocalVersion(memory)
         try record(
             .stored, id: memory.id, other: memory.namespace, detail: moved ? Change.renamed : nil, before: old)
+    }
+
+    /// A version that a client writes here replaces whatever row the peers had for its id.
+    private func noteLocalVersion(_ memory: Memory) throws(StoreError) {
+        guard origin == nil else { return }
+        try dropClaim(of: memory.id)
+        if meta.hasIntegrityRules { try forgetOtherID(memory.id) }
+        try noteVersionOwner(memory.versionFingerprint, id: memory.id, isFirstHand: true)
     }
 
     private func bindChangeable(

@@ -46,7 +46,21 @@ extension ApplyContext {
     func rows<Row>(
         _ sql: String, _ values: [Value], _ read: (Statement) throws(StoreError) -> Row
     ) throws(StoreError) -> [Row] {
-        let statement = try database.statement(sql)
+        try database.rows(sql, values, read)
+    }
+
+    func row<Row>(
+        _ sql: String, _ values: [Value], _ read: (Statement) throws(StoreError) -> Row
+    ) throws(StoreError) -> Row? {
+        try database.row(sql, values, read)
+    }
+}
+
+extension Database {
+    func rows<Row>(
+        _ sql: String, _ values: [Value], _ read: (Statement) throws(StoreError) -> Row
+    ) throws(StoreError) -> [Row] {
+        let statement = try statement(sql)
         defer { statement.reset() }
         try statement.bind(values)
         var found: [Row] = []
@@ -57,7 +71,7 @@ extension ApplyContext {
     func row<Row>(
         _ sql: String, _ values: [Value], _ read: (Statement) throws(StoreError) -> Row
     ) throws(StoreError) -> Row? {
-        let statement = try database.statement(sql)
+        let statement = try statement(sql)
         defer { statement.reset() }
         try statement.bind(values)
         return try statement.step() ? try read(statement) : nil

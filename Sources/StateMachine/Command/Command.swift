@@ -73,6 +73,7 @@ public enum Command: Hashable, Sendable {
         case .unsubscribe(let body): try visitor.visit(body)
         case .settle(let body): try visitor.visit(body)
         case .setVectors(let body): try visitor.visit(body)
+        case .push(let body) where body.storeID != nil: try visitor.visit(MnemePushCommand(body))
         case .push(let body): try visitor.visit(body)
         case .notePeers(let body): try visitor.visit(body)
         case .askTime(let body): try visitor.visit(body)
@@ -119,6 +120,7 @@ public enum Command: Hashable, Sendable {
         CommandDecoder(Command.settle),
         CommandDecoder(Command.setVectors),
         CommandDecoder(Command.push),
+        CommandDecoder { (body: MnemePushCommand) in .push(body.push) },
         CommandDecoder(Command.notePeers),
         CommandDecoder(Command.askTime),
         CommandDecoder(Command.tellTime),

@@ -75,6 +75,12 @@ public struct Change: Hashable, Sendable {
     /// Detail of what other stores have under this id, and this one had under another.
     public static let otherID = "other id"
 
+    /// The origin of a change that only sends a memory to the peers again, because one of them has it wrong.
+    public static let correction = "peer correction"
+
+    /// The origin of the changes that a Mneme store pushed. No agent id contains a space.
+    public static func origin(ofStore id: String) -> String { "store \(id)" }
+
     public static func number(index: UInt64, place: Int64 = 0) -> Int64 {
         Int64(truncatingIfNeeded: index) << placeBits | place
     }

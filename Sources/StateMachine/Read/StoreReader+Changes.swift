@@ -85,72 +85,33 @@ extension StoreReader {
     /// What a peer refused, oldest first, as changes that can be told once more.
     public func parkedChanges(of address: String, limit: Int) throws(StoreError) -> [Change] {
         guard hasChanges else { return [] }
-        let statement = try database.statement(
-            """
-            SELECT p.change, p.kind, p.id, c.other, c.detail, c.agent_id, c.at FROM parked p
-            LEFT JOIN changes c ON c.number = p.change WHERE p.address = ?1 ORDER BY p.change LIMIT ?2
-            """)
-        defer { statement.reset() }
-        try statement.bind(1, address)
-        try statement.bind(2, StoreReader.limit(limit))
+        let parked = try database.rows(
+            "SELECT change, kind, id FROM parked WHERE address = ?1 ORDER BY change LIMIT ?2",
+            [.text(address), .count(limit)]
+        ) { (number: $0.int64(0), kind: $0.text(1), id: $0.text(2)) }
         var found: [Change] = []
-        while try statement.step() {
-            let name = statement.text(1)
-            guard let kind = ChangeKind.allCases.first(where: { $0.name == name }) else { continue }
-            found.append(
-                Change(
-                    number: statement.int64(0), kind: kind, id: statement.text(2), other: statement.optionalText(3),
-                    detail: statement.optionalText(4), agentID: statement.optionalText(5),
-                    atNanoseconds: statement.int64(6)))
+        for item in parked {
+            guard let kind = ChangeKind.allCases.first(where: { $0.name == item.kind }) else { continue }
+            // The stream may have dropped the change, and the items of a copy never were in it.
+            let kept = try changes(through: item.number, limit: 1).first { $0.number == item.number && $0.kind == kind }
+            found.append(kept ?? Change(number: item.number, kind: kind, id: item.id))
         }
         return found
     }
 
-    /// Which of another store's rows would change something here; decided as apply decides, which asks again.
-    /// - Parameter now: the reader's time as text.
-    public func news(among memories: [Memory], now: String) throws(StoreError) -> [Memory] {
-        var found: [Memory] = []
-        for incoming in memories where try isNews(incoming, now: now) { found.append(incoming) }
-        return found
+    /// The newest changes up to a number, newest first.
+    public func changes(through number: Int64, limit: Int) throws(StoreError) -> [Change] {
+        try database.rows(
+            """
+            SELECT \(Table.changes.columns.joined(separator: ", ")) FROM changes WHERE number <= ?1
+            ORDER BY number DESC LIMIT ?2
+            """, [.integer(number), .count(limit)]
+        ) { statement throws(StoreError) in try Change(statement) }
     }
 
-    private func isNews(_ incoming: Memory, now: String) throws(StoreError) -> Bool {
-        let offered = incoming.lasting(at: now)
-        if let standing = try memory(namespace: incoming.namespace, title: incoming.title) {
-            // An id that is not known yet is news too: a deletion here has to name it there.
-            if !incoming.id.hasSameBytes(as: standing.id), try !isOtherID(incoming.id, of: standing.id) { return true }
-            return !PushMerge.merged(offered, into: standing).hasSameBytes(as: standing)
-        }
-        if let standing = try memory(id: incoming.id) { return PushMerge.isNewer(incoming, than: standing) }
-        if let expiry = incoming.expiresAt, !Timestamp.isLater(expiry, than: now) { return false }
-        // What was archived here and lives on there is news too: the peer has to be told again.
-        guard let end = try archiveEnd(incoming.id) else { return true }
-        return end.isToldAgain || Timestamp.isLater(incoming.updatedAt, than: end.time)
-    }
-
-    private func isOtherID(_ id: String, of memoryID: String) throws(StoreError) -> Bool {
-        guard hasChanges else { return true }
-        let statement = try database.statement("SELECT 1 FROM other_ids WHERE id = ?1 AND memory_id = ?2")
-        defer { statement.reset() }
-        try statement.bind(1, id)
-        try statement.bind(2, memoryID)
-        return try statement.step()
-    }
-
-    private func memory(namespace: String, title: String) throws(StoreError) -> Memory? {
-        let statement = try database.statement(
-            "SELECT \(MemoryRow.columns) FROM memories WHERE namespace = ?1 AND title = ?2")
-        defer { statement.reset() }
-        try statement.bind(1, namespace)
-        try statement.bind(2, title)
-        return try statement.step() ? MemoryRow(statement).memory : nil
-    }
-
-    private func archiveEnd(_ id: String) throws(StoreError) -> ArchiveEnd? {
-        let statement = try database.statement("SELECT \(ArchiveEnd.columns) FROM archive WHERE id = ?1")
-        defer { statement.reset() }
-        try statement.bind(1, id)
-        return try statement.step() ? ArchiveEnd(statement) : nil
+    /// The live memory that has the title and namespace of this one.
+    public func titleHolder(for memory: Memory) throws(StoreError) -> Memory? {
+        try database.titleHolder(for: memory)?.memory
     }
 
     // MARK: the whole, for a store that is new or was away too long
@@ -212,11 +173,12 @@ extension StoreReader {
     }
 
     /// Whether the memory is in the archive.
-    public func isArchived(_ id: String) throws(StoreError) -> Bool {
-        let statement = try database.statement("SELECT 1 FROM archive WHERE id = ?1")
-        defer { statement.reset() }
-        try statement.bind(1, id)
-        return try statement.step()
+    public func isArchived(_ id: String) throws(StoreError) -> Bool { try database.archiveEnd(id) != nil }
+
+    /// Whether the peers should have it archived too: it is not live, and did not just follow another id of its title.
+    public func isArchivedForPeers(_ id: String) throws(StoreError) -> Bool {
+        guard try memory(id: id) == nil else { return false }
+        return try database.archiveEnd(id)?.isMerged == false
     }
 
     /// A memory as it was when it was archived.

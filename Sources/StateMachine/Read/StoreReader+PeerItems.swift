@@ -48,6 +48,11 @@ extension StoreReader {
         try bindings("WHERE namespace > ?1 ORDER BY namespace LIMIT ?2", namespace, limit)
     }
 
+    /// The namespaces whose standard this memory is.
+    public func standardBindings(ofMemory id: String) throws(StoreError) -> [StandardBinding] {
+        try bindings("WHERE standard_id = ?1 ORDER BY namespace LIMIT ?2", id, StoreReader.limitMax)
+    }
+
     public func standardBinding(of namespace: String) throws(StoreError) -> StandardBinding? {
         try bindings("WHERE namespace = ?1 LIMIT ?2", namespace, 1).first
     }

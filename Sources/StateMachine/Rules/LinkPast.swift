@@ -67,6 +67,7 @@ extension ApplyContext {
         guard meta.hasRules else { return }
         try noteFormerID(id, in: namespace)
         guard try !isArchived(id), try memory(id: id) == nil else { return }
+        if meta.hasIntegrityRules, try !isBuried(id) { try forgetPresenceTime(of: id) }
         for link in try links(of: id, in: .archivedLinks) {
             try remove(.archivedLinks, key: link.key.values)
             try removeHistory(link.key.values)

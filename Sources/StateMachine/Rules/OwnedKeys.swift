@@ -55,3 +55,15 @@ extension ApplyContext {
         return isSame ? earlier.outcome : OutcomeCodec.encode(.idempotencyMismatch)
     }
 }
+
+extension StoreReader {
+    /// The index of the entry that first carried this request; nil if it has no idempotency key, or that has expired.
+    public func firstIndex(of envelope: CommandEnvelope) throws(StoreError) -> UInt64? {
+        guard let bare = envelope.idempotency else { return nil }
+        let number = try database.row(
+            "SELECT number FROM sessions WHERE key IN (?1, ?2) ORDER BY number LIMIT 1",
+            [.text(bare.owned(by: envelope).key), .text(bare.key)]
+        ) { $0.int64(0) }
+        return number.map { UInt64(bitPattern: $0) }
+    }
+}

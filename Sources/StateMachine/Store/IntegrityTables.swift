@@ -1,13 +1,30 @@
 /// The replicated tables of feature level 8, and the migration that creates them.
 extension Table {
+    /// When an id was last deleted (it has a tombstone) or revived (it has none), and which sender deleted it.
+    static let presenceTimes = Table(40, "presence_times", key: ["id"], ["at", "sender"])
+    /// The newest row of an id, where `memories` shows something else because two ids claim one title.
+    static let titleClaims = Table(41, "title_claims", key: ["id"], ["namespace", "title", "memory"])
+    /// The id under which each recent version of a text was written. Only a store with peers fills it.
+    static let versionOwners = Table(42, "version_owners", key: ["fingerprint"], ["id", "is_first_hand", "number"])
     /// The namespaces that a short id has left. In these it is never taken for the prefix of another id.
     static let formerIDNamespaces = Table(46, "former_id_namespaces", key: ["id", "namespace"], [])
     /// The parent of a standard, if a caller who could read it has named it.
     static let namedParents = Table(47, "named_parents", key: ["namespace", "parent"], [])
 
-    static let ofIntegrity: [Table] = [formerIDNamespaces, namedParents]
+    static let ofIntegrity = [presenceTimes, titleClaims, versionOwners, formerIDNamespaces, namedParents]
 
-    static let integrityDefinitions: [String] = [
+    static let integrityDefinitions = [
+        "CREATE TABLE presence_times (id TEXT PRIMARY KEY, at INTEGER NOT NULL, sender TEXT) WITHOUT ROWID",
+        """
+        CREATE TABLE title_claims (
+            id TEXT PRIMARY KEY, namespace TEXT NOT NULL, title TEXT NOT NULL, memory BLOB NOT NULL)
+        """,
+        "CREATE INDEX title_claims_title ON title_claims (namespace, title)",
+        """
+        CREATE TABLE version_owners (
+            fingerprint INTEGER PRIMARY KEY, id TEXT NOT NULL, is_first_hand INTEGER NOT NULL, number INTEGER NOT NULL)
+        """,
+        "CREATE INDEX version_owners_order ON version_owners (number)",
         """
         CREATE TABLE former_id_namespaces (
             id TEXT NOT NULL COLLATE NOCASE, namespace TEXT NOT NULL, PRIMARY KEY (id, namespace)) WITHOUT ROWID

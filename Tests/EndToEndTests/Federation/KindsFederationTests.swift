@@ -54,7 +54,7 @@ import Testing
             #expect(peer.memory(a) == nil && peer.archive.map(\.memory.id) == [a])
 
             pushes = try await heard(peer, 200) { try await client.ask("POST", "/archive/\(a)/restore") }.pushes
-            #expect(pushes.first == HeardPush(list: "restores", key: a))
+            #expect(pushes.contains(HeardPush(list: "restores", key: a)))
             #expect(peer.memory(a)?.content == "c" && peer.archive.isEmpty)
 
             (pushes, reply) = try await heard(peer, 201) {

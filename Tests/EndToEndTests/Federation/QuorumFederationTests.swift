@@ -137,6 +137,72 @@ import Testing
         }
     }
 
+    private static func withPeer(
+        timeoutMilliseconds: Int = 1_000, _ body: (MemoryClient, FormerPeer) async throws -> Void
+    ) async throws {
+        var options = Mesh.Options()
+        options.peers = 1
+        options.timeoutMilliseconds = timeoutMilliseconds
+        options.catchUpSeconds = 0
+        try await Mesh.run(options) { mesh in
+            try await mesh.client.waitUntilPeersHaveAll()
+            try await body(mesh.client, mesh.peers[0])
+        }
+    }
+
+    @Test func `two writes to one memory in a rejected push both miss the quorum`() async throws {
+        try await Self.withPeer(timeoutMilliseconds: 10_000) { client, peer in
+            // A push that is held makes the two writes behind it share the next one.
+            peer.inject(PeerFault(.hold(.milliseconds(700))))
+            let clients = (0..<3).map { _ in MemoryClient(endpoints: client.endpoints) }
+            async let held = clients[0].ask("POST", "/memories", ["title": "other", "content": "c"])
+            try await eventually("the first push is under way") { !peer.receivedPushes.isEmpty }
+            peer.inject(PeerFault(.rejection))
+            async let first = clients[1].ask("POST", "/memories", ["title": "t", "content": "one"])
+            async let second = clients[2].ask("POST", "/memories", ["title": "t", "content": "two"])
+            for reply in try await [first, second] {
+                #expect(reply.status == 503 && reply.json["committed"] == true, "\(reply.json.text)")
+            }
+            let status = try await held.status
+            #expect(status == 201)
+        }
+    }
+
+    @Test func `a repeated write misses the quorum until the peer has it`() async throws {
+        try await Self.withPeer { client, peer in
+            let body: JSONValue = ["title": "t", "content": "c"]
+            let request = ClientRequest(
+                method: "POST", target: "/api/v1/memories", body: body.encoded(), idempotencyKey: "once")
+            func status() async throws -> Int {
+                try await client.sendOnce(request, to: 0, timeoutMilliseconds: 30_000).response.status
+            }
+            peer.inject(PeerFault(.rejection, times: 1))
+            #expect(try await status() == 503)
+            try await client.remember("other")
+            try await eventually("the repetition succeeds") { try await status() == 201 }
+            #expect(peer.memory(title: "t") != nil)
+        }
+    }
+
+    @Test func `a peer that answers after the deadline still gets every write`() async throws {
+        try await Self.withPeer { client, peer in
+            peer.inject(PeerFault(.slowAnswer(.milliseconds(1_400))))
+            for title in ["a", "b", "c"] {
+                #expect(
+                    try await client.ask("POST", "/memories", ["title": .string(title), "content": "c"]).status == 503)
+            }
+            try await eventually("the peer has all", within: .seconds(15)) { peer.memories.count == 3 }
+        }
+    }
+
+    @Test func `a response whose ids lack the pushed id is no acknowledgement`() async throws {
+        try await Self.withPeer { client, peer in
+            peer.inject(PeerFault(.wrongIDs))
+            let reply = try await client.ask("POST", "/memories", ["title": "t", "content": "c"])
+            #expect(reply.status == 503, "\(reply.json.text)")
+        }
+    }
+
     @Test func `a node of the same cluster is no second store`() async throws {
         let directory = try TemporaryDirectory(prefix: "mneme-sibling")
         let port = try LoopbackPorts.free(1)[0]

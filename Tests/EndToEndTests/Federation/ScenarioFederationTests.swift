@@ -112,7 +112,7 @@ import Testing
                 peer.heard.contains { $0.list == "deletions" }
             }
             // The other way round: what was held back arrives after its deletion, and is deleted again.
-            peer.inject(PeerFault(.hold(.milliseconds(3_500)), times: 1))
+            peer.inject(PeerFault(.hold(.milliseconds(5_500)), times: 1))
             #expect(try await client.ask("POST", "/memories", ["title": "M", "content": "c"]).status == 503)
             let id = try #require(try await client.allMemories().keys.first)
             _ = try await client.ask("DELETE", "/memories/\(id)")

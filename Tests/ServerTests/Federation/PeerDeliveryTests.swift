@@ -22,7 +22,7 @@ import Testing
     }
 
     private static func delivery(_ post: @escaping PeerDelivery.Post) -> PeerDelivery {
-        PeerDelivery(sender: "host:test", nowNanoseconds: { 5_000 }, post: post, related: { _ in [] })
+        PeerDelivery(sender: "host:test", post: post, related: { _ in [] })
     }
 
     @Test(arguments: [400, 409, 413, 422])
@@ -49,18 +49,21 @@ import Testing
         await #expect(throws: PeerFailure.self) { try await closed.deliver(Self.items(40)) }
     }
 
-    @Test(arguments: [(200, "X-Mneme-Applied-Index: 5\r\n"), (413, "")])
-    func `only v0_6_3 is told to delete what it skips under a new title`(status: Int, headers: String) async throws {
-        let bodies = Mutex<[String]>([])
-        let delivery = Self.delivery { body, _, _ in
-            bodies.withLock { $0.append(String(decoding: body, as: UTF8.self)) }
-            return Self.response(status, #"{"applied":0,"skipped":1}"#, headers: headers)
+    @Test func `an item whose id is missing from the ids of a response is rejected`() async throws {
+        let delivery = Self.delivery { _, _, _ in Self.response(200, #"{"applied":0,"ids":["m0","m2"]}"#) }
+        let parked = try await delivery.deliver(Self.items(3))
+        #expect(parked.map(\.id) == ["m1"] && parked.allSatisfy { $0.reason.hasPrefix(ParkedItem.rejection) })
+    }
+
+    @Test func `the timeout of a push grows until a slow peer can answer`() async throws {
+        let client = PeerClient(quorumTimeoutMilliseconds: 1_000) { request async throws(ExchangeError) in
+            guard request.timeoutMilliseconds > 20_000 else { throw .timedOut(afterMilliseconds: 0) }
+            return Self.response(200)
         }
-        let change = Change(number: 1, kind: .stored, id: "m")
-        var item = PushItem(.memories, change, id: "m", json: Array(#"{"id":"m"}"#.utf8))
-        item.isRenamed = true
-        #expect(try await delivery.deliver([item]).map(\.id) == ["m"])
-        #expect(bodies.withLock { $0.allSatisfy { !$0.contains("deletions") } })
+        var attempts = 1
+        // Timeouts are what is counted.
+        while attempts < 10, (try? await client.push([], key: nil, itemsCount: 0)) == nil { attempts += 1 }
+        #expect(attempts == 4)
     }
 
     @Test(arguments: ["<html>welcome</html>", "", "{}", "[]"])
@@ -80,44 +83,20 @@ import Testing
         }
     }
 
-    @Test func `what was changed before a peer heard of a restoring is told with a later time, once`() async throws {
-        let times = Mutex<[String]>([])
-        let delivery = Self.delivery { body, _, _ in
-            // A body that cannot be read tells of no time, which the comparison shows.
-            let rows = (try? JSONValue.parse(body))?["memories"]?.arrayValue ?? []
-            times.withLock { $0 += rows.compactMap { $0["updated_at"]?.stringValue } }
-            return Self.response(200)
-        }
-        func tell(_ list: PushList, at nanoseconds: Int64) async throws {
-            let json: JSONValue =
-                list == .restores ? "m" : ["updated_at": .string(Timestamp.text(nanoseconds: nanoseconds))]
-            let change = Change(number: 1, kind: .stored, id: "m")
-            _ = try await delivery.deliver([PushItem(list, change, id: "m", json: json.encoded())])
-        }
-        try await tell(.memories, at: 1_000)
-        try await tell(.restores, at: 0)
-        try await tell(.memories, at: 2_000)
-        try await tell(.memories, at: 3_000)
-        try await tell(.memories, at: 6_000)
-        let expected = [1_000, 5_001, 5_002, 6_000].map { Timestamp.text(nanoseconds: $0) }
-        #expect(times.withLock { $0 } == expected)
-    }
-
     @Test func `a peer that lacks an archived memory gets it first, and nothing is parked`() async throws {
         let heard = Mutex<[String]>([])
         let archived = Change(number: 1, kind: .archived, id: "m")
         let row = PushItem(.memories, archived, id: "m", json: Array(#"{"id":"m"}"#.utf8))
         let delivery = PeerDelivery(
-            sender: "host:test", nowNanoseconds: { 0 },
+            sender: "host:test",
             post: { body, _, _ in
                 let text = String(decoding: body, as: UTF8.self)
-                let isArchive = text.contains("archives")
-                heard.withLock { $0.append(isArchive ? "archive" : "memory") }
-                let isLacking = isArchive && heard.withLock { !$0.contains("memory") }
+                let isLacking = !text.contains(#""memories":[{"id":"m"}]"#)
+                heard.withLock { $0.append(isLacking ? "archive" : "memory and archive") }
                 return Self.response(200, #"{"applied":0,"noop":\#(isLacking ? 1 : 0)}"#)
             }, related: { $0.list == .archives ? [row] : [] })
         #expect(try await delivery.deliver([.text(.archives, archived, "m")]).isEmpty)
-        #expect(heard.withLock { $0 } == ["archive", "memory", "archive"])
+        #expect(heard.withLock { $0 } == ["archive", "memory and archive"])
     }
 
     @Test func `who is no longer to tell stops between two pushes`() async throws {

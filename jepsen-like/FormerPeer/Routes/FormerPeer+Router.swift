@@ -11,6 +11,9 @@ extension FormerPeer {
         case nil: return .reply(await handled(request))
         case .error: return .reply(.error(500, "internal server error"))
         case .unauthorized: return .reply(FormerPeer.unauthorized)
+        case .rejection:
+            return .reply(request.method == "POST" ? .text(413, "length limit exceeded") : await handled(request))
+        case .wrongIDs: return .reply(.json(200, ["applied": 1, "ids": ["another"]]))
         case .hang, .cutOff: return .silence
         case .slowAnswer(let delay):
             let reply = await handled(request)

@@ -18,13 +18,14 @@ struct PeerStore: Sendable {
     var clock = Table<PeerClockRow>()
     /// Added to the machine's clock.
     var clockOffsetNanoseconds: Int64 = 0
+    var machineClock: @Sendable () -> Int64 = { TimeText.machineNanoseconds() }
     /// Which id owns a title in a namespace; follows from `memories`.
     private var owners: [RowKey: String] = [:]
     var file: PeerFile?
 
     // MARK: time
 
-    var nanoseconds: Int64 { TimeText.machineNanoseconds() + clockOffsetNanoseconds }
+    var nanoseconds: Int64 { machineClock() + clockOffsetNanoseconds }
     var now: String { TimeText.text(nanoseconds: nanoseconds) }
 
     // MARK: memories

@@ -230,7 +230,7 @@ struct MeshStory {
     }
 
     /// A store that too few others answered says so with 503, and has the change all the same.
-    private static func send(_ request: ClientRequest, on connection: NodeConnection) async -> Answer {
+    static func send(_ request: ClientRequest, on connection: NodeConnection) async -> Answer {
         let response: HTTPResponse
         do throws(ExchangeError) {
             response = try await connection.send(request, within: MnemeDatabase.requestLimit)

@@ -72,6 +72,9 @@ final class StoreProxy: Sendable {
         }
     }
 
+    /// Delays everything on every link, also when it is healed.
+    func setBaseDelay(milliseconds: Int) async { await run { $0.baseDelayMilliseconds = milliseconds } }
+
     func healAll() async { await set(await run { Set($0.rules.keys) }, .open) }
 
     /// Connections and pieces of requests or answers that a rule kept from passing as they were.
@@ -102,6 +105,7 @@ private final class StoreProxyCore {
     var listeners: [any Channel] = []
     var endpoints: [Int: [Endpoint]] = [:]
     var rules: [Link: StoreRule] = [:]
+    var baseDelayMilliseconds = 0
     var disturbed: [Link: Int] = [:]
     var passed: [Int: Int] = [:]
     var connections: [ObjectIdentifier: StoreConnection] = [:]
@@ -195,7 +199,7 @@ private final class StoreConnection: ChannelInboundHandler {
     }
 
     private func delayed(_ action: @escaping () -> Void) {
-        var departure = NIODeadline.now()
+        var departure = NIODeadline.now() + .milliseconds(Int64(core.baseDelayMilliseconds))
         if case .slow(let milliseconds) = rule {
             core.disturbed[link, default: 0] += 1
             departure = departure + .milliseconds(Int64(milliseconds))

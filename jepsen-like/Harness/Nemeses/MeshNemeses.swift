@@ -7,7 +7,7 @@ import JSON
 
 extension Nemesis {
     func needsMesh(_ bed: TestBed) -> String? {
-        bed.mesh == nil ? "needs stores beside the cluster, which only the workload 'mesh' has" : nil
+        bed.mesh == nil ? "needs stores beside the cluster, which only the workloads 'mesh' and 'titles' have" : nil
     }
 }
 
@@ -77,17 +77,23 @@ public struct StoreKillNemesis: Nemesis {
 }
 
 public struct StoreTroubleNemesis: Nemesis {
-    public let name = "stores-trouble"
-    public let summary = "a node of v0.6.3 answers others with 500 or 401, late, or not at all"
+    public static let errors = StoreTroubleNemesis(
+        name: "stores-trouble", summary: "a node of v0.6.3 answers others with 500 or 401, late, or not at all",
+        faults: ["error", "unauthorized", "hang", "hold", "slow-answer", "lost-answer", "cut-off"])
+    public static let rejections = StoreTroubleNemesis(
+        name: "stores-reject", summary: "a node of v0.6.3 rejects every push with 413", faults: ["rejection"])
+
+    public let name: String
+    public let summary: String
     public let holdMilliseconds = 1_500...6_000
-    private static let faults = ["error", "unauthorized", "hang", "hold", "slow-answer", "lost-answer", "cut-off"]
-    public init() {}
+    private let faults: [String]
+
     public func problem(in bed: TestBed) async -> String? { needsMesh(bed) }
 
     public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
         guard let mesh = bed.mesh else { return nil }
         let place = dice.pick(StoreMesh.formerPlaces)
-        let fault = dice.pick(Self.faults)
+        let fault = dice.pick(faults)
         let before = await mesh.proxy.passed(to: place)
         try await mesh.setFault(fault, at: place)
         let detail: JSONValue = ["store": .string(StoreMesh.names[place]), "fault": .string(fault)]

@@ -66,7 +66,7 @@ public enum Nemeses {
         TransferNemesis(), ReplaceNemesis(), ClockNemesis(), DiskFullNemesis(), SyncErrorNemesis(), DiskStallNemesis(),
         CrowdedDiskNemesis(),
         PowerLossNemesis(), BlackoutNemesis(), CorruptionNemesis(), RestoredNemesis(), StoreLinksNemesis(),
-        StoreKillNemesis(), StoreTroubleNemesis(),
+        StoreKillNemesis(), StoreTroubleNemesis.errors, StoreTroubleNemesis.rejections,
     ]
     /// Each brings about one situation, which chance rarely does.
     private static let directed: [any Nemesis] = [

@@ -40,7 +40,8 @@ public enum Workloads {
         RegisterWorkload(), RegisterWorkload.leases, ListAppendWorkload(), SetWorkload(), CounterWorkload(),
         BankWorkload(), SessionWorkload(), ClaimWorkload(), GovernanceWorkload(), MemoryWorkload(), MeaningWorkload(),
         ExpiryWorkload(), LivesWorkload(), PoliciesWorkload(), ApprovalsWorkload(), BackupWorkload(), WatchWorkload(),
-        MeshWorkload(), RulesWorkload(), KeysWorkload(), RightsWorkload(), SignaturesWorkload(),
+        MeshWorkload(), TitleWorkload.plain, TitleWorkload.delayed, RulesWorkload(), KeysWorkload(), RightsWorkload(),
+        SignaturesWorkload(),
     ]
     public static func named(_ name: String) throws(HarnessError) -> any Workload {
         guard let found = all.first(where: { $0.name == name }) else {

@@ -27,7 +27,7 @@ public enum MeshJudge {
     public static let cluster = "cluster"
     public static let single = "single"
     public static let formerStores = ["old-1", "old-2"]
-    static let mnemeStores = [cluster, single]
+    public static let mnemeStores = [cluster, single]
     /// One change: `key` is the fact, `node` the store, the input `[how, value]`; the answer says whether all stores heard.
     public static let changeFunction = "change"
     /// What a store holds: the input is its name, the answer an object of facts.

@@ -26,7 +26,16 @@ extension StoreWorkload {
             command.aliases = [ImportedAlias(entityID: id(), alias: word(), createdAt: time())]
         default: command.memories = (0..<(1 + random.next(below: 3))).map { _ in ImportedMemory(pushedMemory()) }
         }
+        if random.next(below: 3) == 0 {
+            command.storeID = "store-\(random.next(below: 2))"
+            command.removalTimes = (command.deletions + command.archives).map { presenceTime(of: $0) }
+            command.revivalTimes = command.memories.prefix(1).map { presenceTime(of: $0.memory.id) }
+        }
         return command
+    }
+
+    private mutating func presenceTime(of id: String) -> PresenceTime {
+        PresenceTime(id: id, nanoseconds: nanoseconds() - Int64(random.next(below: 100)) * 1_000_000_000)
     }
 
     private mutating func pushedMemory() -> Memory {

@@ -113,7 +113,11 @@ extension ApplyContext {
         if let objection = try objection(toImporting: memory, over: nil) { return report.refuse(memory, objection) }
         var fresh = memory
         fresh.version = index
-        try unbury(fresh.id)
+        if isFederated, try [isBuried(fresh.id), isArchived(fresh.id)].contains(true) {
+            // A peer may still have a later version than the imported one, or have archived it later.
+            fresh.updatedAt = later(at, than: fresh.updatedAt)
+        }
+        try revive(fresh.id, evenIfNotDeleted: rule != .skip)
         try insert(fresh)
         try restoreLinks(of: fresh.id, at: at)
         report.counts.created += 1

@@ -29,6 +29,11 @@ public struct PushCommand: CommandDefinition {
     /// Newest `updated_at` that the sender is known to have; nil: not to be noted.
     public var clock: String?
     public var at: String
+    // From feature level 8 on, between Mneme stores. These fields are encoded by `MnemePushCommand`.
+    /// Identifies the Mneme store that has the rows; nil for any other sender.
+    public var storeID: String?
+    public var removalTimes: [PresenceTime] = []
+    public var revivalTimes: [PresenceTime] = []
 
     public init(sender: String, receiver: String = "", origin: String? = nil, clock: String? = nil, at: String) {
         self.sender = sender
@@ -83,16 +88,16 @@ public struct PushCommand: CommandDefinition {
 
 extension ApplyContext {
     func push(_ command: PushCommand) throws(StoreError) -> Outcome {
-        let teller = command.origin ?? command.sender
+        let teller = command.origin ?? command.storeID.map(Change.origin(ofStore:)) ?? command.sender
         origin = teller
         defer { origin = nil }
         var report = PushReport()
-        let isShown = command.origin != nil
-        for memory in command.memories {
-            try take(memory.memory, from: teller, isShown: isShown, at: command.at, &report)
+        if meta.hasIntegrityRules {
+            var merge = PeerMerge(command, in: self)
+            report = try merge.run()
+        } else {
+            try mergeByTitle(command, from: teller, &report)
         }
-        for id in command.deletions { try takeDeletion(id, &report) }
-        for id in command.archives { try takeArchive(id, at: command.at, &report) }
         for id in command.restores { try takeRestore(id, &report) }
         for link in command.links { try takeLink(link, at: command.at, &report) }
         if let pending = command.pending { try take(pending, &report) }
@@ -129,94 +134,19 @@ extension ApplyContext {
 
     // MARK: memories
 
-    /// - Parameter isShown: the other store has it at this moment; what is pushed it may have had.
-    private func take(
-        _ incoming: Memory, from teller: String, isShown: Bool, at: String, _ report: inout PushReport
-    ) throws(StoreError) {
-        // Whoever wrote it may not have seen how long it is to live here; nobody ends a life by an end that is past.
-        let offered = incoming.lasting(at: at)
-        if let standing = try memory(namespace: incoming.namespace, title: incoming.title) {
-            report.applied += 1
-            if !incoming.id.hasSameBytes(as: standing.memory.id) {
-                try noteOtherID(incoming.id, of: standing.memory.id)
-            }
-            let merged = PushMerge.merged(offered, into: standing.memory)
-            guard !merged.hasSameBytes(as: standing.memory) else { return }
-            try write(merged.versioned(index), over: standing)
+    func takeDeletionOfAbsent(_ id: String, _ report: inout PushReport) throws(StoreError) {
+        report.noop += 1
+        if let end = try database.archiveEnd(id) {
+            guard end.isTold || end.isMerged && meta.hasIntegrityRules else { return }
+            // It was restored there before it was deleted, and what was deleted must not be found here.
+            try remove(.archive, key: [.text(id)])
+            try forgetPast(of: id)
+            try record(.purged, id: id)
             report.changed += 1
-            return
         }
-        if let standing = try memory(id: incoming.id) {
-            // The same memory under another title or namespace. v0.6.3 skips it, and never hears of the new name.
-            report.applied += 1
-            guard PushMerge.isNewer(incoming, than: standing.memory) else { return }
-            var merged = PushMerge.merged(offered, into: standing.memory)
-            merged.title = incoming.title
-            merged.namespace = incoming.namespace
-            try write(merged.versioned(index), over: standing)
-            report.changed += 1
-            return
-        }
-        if try isBuried(incoming.id) {
-            // Whoever still has it is told again that it was deleted.
-            report.noop += 1
-            origin = nil
-            defer { origin = teller }
-            return try record(.deleted, id: incoming.id)
-        }
-        if let end = try archiveEnd(incoming.id) {
-            guard Timestamp.isLater(incoming.updatedAt, than: end.time) else {
-                report.noop += 1
-                guard isShown, end.isToldAgain else { return }
-                // Whoever still has it live is told again that it was archived.
-                origin = nil
-                defer { origin = teller }
-                return try record(.archived, id: incoming.id)
-            }
-            try remove(.archive, key: [.text(incoming.id)])
-        }
-        report.applied += 1
-        // It would be collected at once, and come back with the next message.
-        if let expiry = incoming.expiresAt, !Timestamp.isLater(expiry, than: at) { return }
-        try forgetOtherID(incoming.id)
-        try insert(incoming.versioned(index))
-        try restoreLinks(of: incoming.id, at: at)
-        report.changed += 1
-    }
-
-    private func archiveEnd(_ id: String) throws(StoreError) -> ArchiveEnd? {
-        try row("SELECT \(ArchiveEnd.columns) FROM archive WHERE id = ?1", [.text(id)]) { ArchiveEnd($0) }
-    }
-
-    private func takeDeletion(_ id: String, _ report: inout PushReport) throws(StoreError) {
-        guard let existing = try memory(id: ownID(of: id)) else {
-            report.noop += 1
-            if let end = try archiveEnd(id) {
-                guard end.isTold else { return }
-                // It was restored there before it was deleted, and what was deleted must not be found here.
-                try remove(.archive, key: [.text(id)])
-                try forgetPast(of: id)
-                try record(.purged, id: id)
-                report.changed += 1
-            }
-            // The memory itself may still be under way to us.
-            return try bury(id)
-        }
-        try remove(existing)
-        report.deleted += 1
-        report.changed += 1
-    }
-
-    private func takeArchive(_ id: String, at: String, _ report: inout PushReport) throws(StoreError) {
-        let command = ArchiveCommand(ids: [try ownID(of: id)], reason: ArchiveEnd.toldReason, at: at)
-        guard case .archived(let ids, _) = try archive(command),
-            !ids.isEmpty
-        else {
-            report.noop += 1
-            return
-        }
-        report.archived += 1
-        report.changed += 1
+        try dropClaim(of: id)
+        // The memory itself may still be under way to us.
+        try bury(id)
     }
 
     private func takeRestore(_ id: String, _ report: inout PushReport) throws(StoreError) {

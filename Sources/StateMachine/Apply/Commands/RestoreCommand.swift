@@ -35,7 +35,7 @@ extension ApplyContext {
         memory.expiresAt = nil
         memory.updatedAt = later(command.at, than: memory.updatedAt)
         memory.version = index
-        try unbury(memory.id)
+        try revive(memory.id)
         try insert(memory, as: .restored)
         try remove(.archive, key: [.text(memory.id)])
         try restoreLinks(of: memory.id, at: command.at)

@@ -6,17 +6,22 @@ struct ArchiveEnd {
     /// This reason marks what another store archived.
     static let toldReason = "sync_push"
     static let expiredReason = "ttl_expired"
+    /// This reason marks a memory whose title a peer deleted or archived under another id.
+    static let mergedReason = "sync_merged"
 
     var time: String
     /// Another store said so.
     var isTold: Bool
     /// This store archived it because somebody asked for that, and not another store or the end of its life.
     var isToldAgain: Bool
+    /// It has `mergedReason`, and is live again as soon as a peer shows it.
+    var isMerged: Bool
 
     /// Reads the current row of a statement that selected `columns`.
     init(_ statement: Statement) {
         let reason = statement.text(2)
         isTold = reason.hasSameBytes(as: Self.toldReason)
+        isMerged = reason.hasSameBytes(as: Self.mergedReason)
         let isExpired = reason.hasSameBytes(as: Self.expiredReason)
         isToldAgain = !isTold && !isExpired
         // When another store archived it nobody says, only when that was heard here. It may have been restored and
@@ -52,6 +57,32 @@ enum PushMerge {
         merged.tier = Tier.merged(existing: stored.tier, incoming: incoming.tier)
         merged.expiresAt = merged.tier == .long ? nil : expiry(incoming, stored, isNewer: isNewer)
         return merged.keepingSeal(of: stored)
+    }
+
+    /// The memory with the title, text and time of another version of it.
+    /// - Parameter isExact: the version comes from a Mneme store, where a client can lower priority and confidence.
+    static func replacing(_ stored: Memory, by incoming: Memory, isExact: Bool) -> Memory {
+        var older = stored
+        older.updatedAt = Timestamp.text(nanoseconds: .min)
+        var result = merged(incoming, into: older)
+        result.title = incoming.title
+        result.namespace = incoming.namespace
+        result.updatedAt = incoming.updatedAt
+        if isExact {
+            result.priority = incoming.priority
+            result.confidence = incoming.confidence
+            // A permanent memory has an expiry only if a client set one.
+            if incoming.tier == .long { result.expiresAt = incoming.expiresAt }
+        }
+        return result
+    }
+
+    /// The memory with what recalls at a peer added to the same version: accesses, and a later expiry.
+    static func refreshed(_ stored: Memory, by incoming: Memory) -> Memory {
+        var result = stored
+        result.accessCount = max(stored.accessCount, incoming.accessCount)
+        result.expiresAt = stored.expiresAt.map { Timestamp.latest($0, incoming.expiresAt) }
+        return result
     }
 
     /// v0.6.3 takes whichever arrived last, so two stores can swap their values for ever. Here the newer row's counts, and

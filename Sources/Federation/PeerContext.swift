@@ -1,0 +1,35 @@
+/// One peer and this store, as sending and fetching need them. The mesh simulator supplies its own transport and clock.
+import Service
+import StateMachine
+
+package struct PeerContext: Sendable {
+    let address: String
+    let client: PeerClient
+    /// `sender_agent_id` of this node.
+    let sender: String
+    let service: any MemoryService
+    /// Identifies this cluster to other Mneme stores.
+    let storeID: @Sendable () -> String?
+    let nowNanoseconds: @Sendable () -> Int64
+
+    package init(
+        address: String, client: PeerClient, sender: String, service: any MemoryService,
+        storeID: @escaping @Sendable () -> String?, nowNanoseconds: @escaping @Sendable () -> Int64
+    ) {
+        self.address = address
+        self.client = client
+        self.sender = sender
+        self.service = service
+        self.storeID = storeID
+        self.nowNanoseconds = nowNanoseconds
+    }
+
+    /// Reads this store. A failure ends the exchange with the peer, which is then tried again.
+    func read<Result: Sendable>(
+        _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
+    ) async throws(PeerFailure) -> Result {
+        do throws(ServiceError) { return try await service.read(body) } catch {
+            throw PeerFailure(description: "this store cannot be read: \(error)")
+        }
+    }
+}

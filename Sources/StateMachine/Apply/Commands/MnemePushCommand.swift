@@ -1,0 +1,23 @@
+/// The encoding of a push whose rows come from another Mneme store, which adds its id and its presence times.
+struct MnemePushCommand: CommandDefinition {
+    static let number: UInt8 = 80
+    static let featureLevel = FeatureLevel.integrity
+
+    var push: PushCommand
+    init(_ push: PushCommand) { self.push = push }
+
+    func write(to writer: inout ByteWriter) {
+        push.write(to: &writer)
+        writer.text(push.storeID ?? "")
+        writer.bodies(push.removalTimes)
+        writer.bodies(push.revivalTimes)
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        push = try PushCommand(from: &reader)
+        push.storeID = try reader.text("store id")
+        push.removalTimes = try reader.bodies("removal times", countMax: CommandLimits.idsMax, as: PresenceTime.self)
+        push.revivalTimes = try reader.bodies("revival times", countMax: CommandLimits.idsMax, as: PresenceTime.self)
+    }
+
+    func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.push(push) }
+}

@@ -1,0 +1,171 @@
+/// Decides what a peer's row does to this store. Apply carries the decision out, and catch-up uses it to keep rows that
+/// change nothing out of the log.
+///
+/// The id is looked at before the title: an id that is deleted, archived or live here never stands for another memory.
+struct MergePlanner {
+    enum Step {
+        case ignore
+        case insert
+        /// The id is deleted here.
+        case rejectDeleted
+        /// The id is archived here, and the row is no newer.
+        case rejectArchived(ArchiveEnd)
+        /// The row has a title that the memory has since left.
+        case rejectOutdatedTitle
+        /// The row is a newer version of this memory, or raises its access count or expiry.
+        case update(MemoryRow)
+        /// The row renames this memory to a title that another one holds.
+        case awaitTitle(MemoryRow, takesText: Bool)
+        /// The id is not live here, and this memory holds its title.
+        case mergeInto(MemoryRow)
+        /// The row is newer than this memory only because a peer copied another version or time into it.
+        case overrule(MemoryRow)
+    }
+
+    /// How long after an edit a peer can still process the restore that preceded it.
+    private static let restoreDelayNanosecondsMax: Int64 = 60 * Timestamp.nanosecondsPerSecond
+
+    let database: Database
+    let now: String
+    /// The row comes from the v0.6.3 node where a client wrote it.
+    var isFirstHand = false
+
+    func step(for incoming: Memory) throws(StoreError) -> Step {
+        let holder = try database.titleHolder(for: incoming)
+        if let holder, holder.memory.id.hasSameBytes(as: incoming.id) {
+            return try step(for: incoming, live: holder, holder: nil)
+        }
+        if let live = try database.liveRow(id: incoming.id) {
+            return try step(for: incoming, live: live, holder: holder?.memory)
+        }
+        if try database.hasTombstone(incoming.id) { return .rejectDeleted }
+        if let end = try database.archiveEnd(incoming.id), !end.isMerged {
+            guard Timestamp.isLater(incoming.updatedAt, than: end.time), try !isProvenCopy(incoming) else {
+                return .rejectArchived(end)
+            }
+        }
+        if let claim = try database.claim(of: incoming.id) {
+            // A client's write under another id counts however old it is, as in v0.6.3.
+            if let holder, isFirstHand, claim.hasSameTitle(as: incoming), !claim.hasSameBytes(as: incoming) {
+                return .mergeInto(holder)
+            }
+            if claim.isNewer(than: incoming), try !mayBeCopy(claim) { return .ignore }
+            if !claim.hasSameTitle(as: incoming), try isCopy(incoming) { return .ignore }
+            if let holder, claim.hasSameTitle(as: incoming), !incoming.isNewer(than: claim),
+                try database.holderID(of: incoming.id).hasSameBytes(as: holder.memory.id)
+            {
+                return .ignore
+            }
+        }
+        if let holder { return .mergeInto(holder) }
+        // An expired row would be collected at once, and come back with the next catch-up.
+        let isExpired = incoming.expiresAt.map { !Timestamp.isLater($0, than: now) } ?? false
+        return isExpired ? .ignore : .insert
+    }
+
+    /// - Parameter holder: another memory that has the row's title.
+    private func step(for incoming: Memory, live row: MemoryRow, holder: Memory?) throws(StoreError) -> Step {
+        let live = row.memory
+        let isRename = !incoming.hasSameTitle(as: live)
+        let outdated: Step = isRename && live.isNewer(than: incoming) ? .rejectOutdatedTitle : .ignore
+        if !incoming.isNewer(than: live), !live.isNewer(than: incoming) {
+            let merged = PushMerge.refreshed(live, by: incoming.lasting(at: now))
+            return merged.hasSameBytes(as: live) || isRename ? .ignore : .update(row)
+        }
+        let own = try database.unmerged(live)
+        if !incoming.isNewer(than: own) {
+            guard isRename, try mayBeCopy(own) else { return outdated }
+        }
+        if try isSpurious(incoming, live: live) {
+            return incoming.isNewer(than: live) ? .overrule(row) : outdated
+        }
+        guard let holder else { return .update(row) }
+        if let claim = try database.claim(of: incoming.id), !claim.hasSameTitle(as: live),
+            !incoming.isNewer(than: claim)
+        {
+            return .ignore
+        }
+        let isCopy = try isCopy(incoming) || holder.versionFingerprint == incoming.versionFingerprint
+        return .awaitTitle(row, takesText: !isCopy)
+    }
+
+    /// Whether no client wrote this row of a live memory: a v0.6.3 node copied its version or its time into it.
+    func isSpurious(_ incoming: Memory, live: Memory) throws(StoreError) -> Bool {
+        try isProvenCopy(incoming) ? true : isLateRestore(incoming, of: live)
+    }
+
+    /// Whether the version is known first-hand to have been written under another id.
+    private func isProvenCopy(_ memory: Memory) throws(StoreError) -> Bool {
+        guard let owner = try database.versionOwner(memory.versionFingerprint) else { return false }
+        return owner.isFirstHand && !owner.id.hasSameBytes(as: memory.id)
+    }
+
+    /// Whether the version is known to have been written under another id.
+    private func isCopy(_ memory: Memory) throws(StoreError) -> Bool {
+        try database.versionOwner(memory.versionFingerprint).map { !$0.id.hasSameBytes(as: memory.id) } ?? false
+    }
+
+    /// Whether this id may not be the one that wrote its version, because another id on its title has that version too.
+    private func mayBeCopy(_ memory: Memory) throws(StoreError) -> Bool {
+        var rivals = try database.claims(on: memory)
+        if let holder = try database.titleHolder(for: memory) { rivals.append(try database.unmerged(holder.memory)) }
+        rivals.removeAll { $0.id.hasSameBytes(as: memory.id) }
+        guard rivals.contains(where: { $0.versionFingerprint == memory.versionFingerprint }) else {
+            return try isCopy(memory)
+        }
+        return try !isWrittenFirstHand(memory)
+    }
+
+    func isWrittenFirstHand(_ memory: Memory) throws(StoreError) -> Bool {
+        guard let owner = try database.versionOwner(memory.versionFingerprint) else { return false }
+        return owner.isFirstHand && owner.id.hasSameBytes(as: memory.id)
+    }
+
+    /// Whether the row is the version that was restored, dated by a v0.6.3 node after a write that followed the restore.
+    private func isLateRestore(_ incoming: Memory, of live: Memory) throws(StoreError) -> Bool {
+        guard !isFirstHand, let restored = Timestamp.parse(incoming.updatedAt),
+            let edited = Timestamp.parse(live.updatedAt),
+            Timestamp.difference(restored, edited) < Self.restoreDelayNanosecondsMax,
+            try database.versionOwner(incoming.restoreFingerprint) != nil,
+            incoming.restoreFingerprint != live.restoreFingerprint
+        else { return false }
+        return try isWrittenFirstHand(live)
+    }
+}
+
+extension Database {
+    /// The live memory with the title and namespace of this one, compared by bytes.
+    func titleHolder(for memory: Memory) throws(StoreError) -> MemoryRow? {
+        try row(
+            "SELECT \(MemoryRow.columns) FROM memories WHERE namespace = ?1 AND title = ?2",
+            [.text(memory.namespace), .text(memory.title)]
+        ) { MemoryRow($0) }
+    }
+
+    fileprivate func liveRow(id: String) throws(StoreError) -> MemoryRow? {
+        try row("SELECT \(MemoryRow.columns) FROM memories WHERE \(ApplyStatements.exactID)", [.text(id)]) {
+            MemoryRow($0)
+        }
+    }
+
+    func archiveEnd(_ id: String) throws(StoreError) -> ArchiveEnd? {
+        try row("SELECT \(ArchiveEnd.columns) FROM archive WHERE id = ?1", [.text(id)]) { ArchiveEnd($0) }
+    }
+}
+
+extension StoreReader {
+    /// Those of a peer's rows that would change something here, or show that the peer needs a correction.
+    /// - Parameter now: the reader's time as text.
+    public func news(among memories: [Memory], now: String) throws(StoreError) -> [Memory] {
+        let planner = MergePlanner(database: database, now: now)
+        var news: [Memory] = []
+        for incoming in memories {
+            switch try planner.step(for: incoming) {
+            case .ignore: continue
+            case .rejectArchived(let end) where !end.isToldAgain: continue
+            default: news.append(incoming)
+            }
+        }
+        return news
+    }
+}

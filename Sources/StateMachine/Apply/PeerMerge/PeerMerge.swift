@@ -1,0 +1,383 @@
+/// Applies the memories, deletions and archivings of one push or one fetched page, from feature level 8 on.
+///
+/// The result must not depend on the order in which a peer's changes arrive. So a merge by title keeps the rows that it
+/// hides (`TitleClaims.swift`), and they are merged again whenever a peer's change frees their title.
+struct PeerMerge {
+    private let context: ApplyContext
+    private let command: PushCommand
+    private var database: Database { context.database }
+    /// Memories whose titles were freed, and whose claims have not been looked at since.
+    private var freedTitles: [Memory] = []
+    /// Ids whose rename had to wait in this command.
+    private var waiting: [String] = []
+    /// Those of their rows whose text is not known to be a copy.
+    private var waitingTexts: [Memory] = []
+    private var report = PushReport()
+
+    init(_ command: PushCommand, in context: ApplyContext) {
+        self.context = context
+        self.command = command
+    }
+
+    /// The peer has the rows at this moment. A pushed row may be long outdated at its sender.
+    private var isFetched: Bool { command.origin != nil }
+    private var isFirstHand: Bool { !isFetched && command.storeID == nil }
+
+    mutating func run() throws(StoreError) -> PushReport {
+        let rows = command.memories.map(\.memory)
+        let ids = Set(rows.map { Array($0.id.utf8) })
+        for revival in command.revivalTimes where ids.contains(Array(revival.id.utf8)) {
+            try context.takeRevival(revival)
+        }
+        let planner = MergePlanner(database: database, now: command.at, isFirstHand: isFirstHand)
+        var outdated: [Memory] = []
+        for row in rows {
+            if isFirstHand, try context.isStoredAgain(row) { try context.revive(row.id) }
+            try context.freeTitle(row.namespace, row.title, at: command.at, sparing: [row.id])
+            try context.noteVersionOwner(row.versionFingerprint, id: row.id, isFirstHand: isFirstHand)
+            let step = try planner.step(for: row)
+            switch step {
+            case .rejectDeleted, .rejectArchived: report.noop += 1
+            default: report.applied += 1
+            }
+            // A later row of the page can show that the version here is a copy, and this title the right one.
+            if case .rejectOutdatedTitle = step { outdated.append(row) } else { try carryOut(step, row) }
+        }
+        for row in outdated { try carryOut(planner.step(for: row), row) }
+        try settleClaims()
+        let times = Dictionary(command.removalTimes.map { (Array($0.id.utf8), $0.nanoseconds) }) { max($0, $1) }
+        for id in command.deletions { try takeDeletion(id, at: times[Array(id.utf8)]) }
+        for id in command.archives { try takeArchiving(id, at: times[Array(id.utf8)]) }
+        try settleClaims()
+        for claim in waitingTexts { try showText(ofWaiting: claim) }
+        return report
+    }
+
+    // MARK: Rows
+
+    private mutating func carryOut(_ step: MergePlanner.Step, _ incoming: Memory) throws(StoreError) {
+        switch step {
+        case .ignore: break
+        case .insert: try insert(incoming)
+        case .update(let live): try update(live, with: incoming)
+        case .awaitTitle(_, let takesText):
+            try context.putClaim(incoming)
+            waiting.append(incoming.id)
+            if takesText { waitingTexts.append(incoming) }
+        case .mergeInto(let holder): try merge(incoming, into: holder)
+        case .overrule(let live):
+            var memory = live.memory
+            memory.updatedAt = context.later(memory.updatedAt, than: incoming.updatedAt)
+            try context.dropClaim(of: memory.id)
+            try context.noteVersionOwner(memory.versionFingerprint, id: memory.id, isFirstHand: true)
+            try write(memory, over: live, origin: Change.correction)
+            try correct(.stored, incoming)
+        case .rejectDeleted: try correct(.deleted, incoming)
+        case .rejectArchived(let end):
+            guard end.isToldAgain else { return }
+            let isCopy = Timestamp.isLater(incoming.updatedAt, than: end.time)
+            if isCopy, let archived = try context.archivedRow(incoming.id) {
+                // Stores that took the copy accept only an archiving that is no earlier.
+                let values = ArchivedMemory.values(archived.memory, at: incoming.updatedAt, reason: archived.reason)
+                try context.update(.archive, values)
+            }
+            if isFetched || isCopy { try correct(.archived, incoming) }
+        case .rejectOutdatedTitle: if isFetched { try correct(.stored, incoming) }
+        }
+    }
+
+    private mutating func insert(_ incoming: Memory) throws(StoreError) {
+        let claim = try database.claim(of: incoming.id)
+        try unmerge(incoming.id)
+        var memory = incoming.versioned(context.index)
+        if let claim, claim.isNewer(than: incoming) {
+            // The claim was a copy, which peers may still have. They accept only a later row.
+            memory.updatedAt = context.later(incoming.updatedAt, than: claim.updatedAt)
+            try context.putClaim(incoming)
+        }
+        try context.removeIfPresent(.archive, key: [.text(incoming.id)])
+        try context.insert(memory)
+        try context.restoreLinks(of: incoming.id, at: command.at)
+        report.changed += 1
+    }
+
+    private mutating func update(_ live: MemoryRow, with incoming: Memory) throws(StoreError) {
+        let (shown, offered) = (live.memory, incoming.lasting(at: command.at))
+        guard incoming.isNewer(than: shown) || shown.isNewer(than: incoming) else {
+            return try write(PushMerge.refreshed(shown, by: offered), over: live)
+        }
+        let keepsTitle = incoming.hasSameTitle(as: shown)
+        let base = keepsTitle && incoming.isNewer(than: shown) ? shown : try database.unmerged(shown)
+        if !keepsTitle { freedTitles.append(shown) }
+        try show(PushMerge.replacing(base, by: offered, isExact: command.storeID != nil), over: live)
+    }
+
+    /// Shows the text of a rename that still waits. It is dated just after the text that it replaces, so that it overrides
+    /// no other version at a peer. That text goes to the archive, since the row may be a copy of another memory's.
+    private mutating func showText(ofWaiting claim: Memory) throws(StoreError) {
+        guard let live = try context.memory(id: claim.id) else { return }
+        let shown = live.memory
+        var early = claim.lasting(at: command.at)
+        early.title = shown.title
+        early.namespace = shown.namespace
+        early.updatedAt = context.later(shown.updatedAt, than: shown.updatedAt)
+        guard claim.isNewer(than: early), !early.content.hasSameBytes(as: shown.content) else { return }
+        try context.keepInArchive(shown, reason: "replaced by a peer", at: command.at)
+        try write(PushMerge.replacing(shown, by: early, isExact: false), over: live)
+    }
+
+    private mutating func merge(_ incoming: Memory, into holder: MemoryRow) throws(StoreError) {
+        let shown = holder.memory
+        let isKnown = try database.holderID(of: incoming.id).hasSameBytes(as: shown.id)
+        if !isKnown {
+            try unmerge(incoming.id)
+            try context.noteOtherID(incoming.id, of: shown.id)
+        }
+        if try database.claim(of: incoming.id)?.isNewer(than: incoming) != true { try context.putClaim(incoming) }
+        if let previous = try rowReplaced(byCopyOf: incoming, in: shown) { return try update(holder, with: previous) }
+        // An older row raises priority and tier once, as in v0.6.3, and not again after a client has lowered them.
+        guard !isKnown || isFirstHand || incoming.isNewer(than: shown), let live = try context.memory(id: shown.id)
+        else { return }
+        let merged = PushMerge.merged(incoming.lasting(at: command.at), into: live.memory)
+        guard !merged.hasSameBytes(as: live.memory) else { return }
+        if try database.claim(of: shown.id) == nil { try context.putClaim(live.memory) }
+        try write(merged, over: live)
+    }
+
+    /// A copy can arrive before its original, and then looks like a rename together with an edit.
+    /// - Returns: the holder as it was before, if its last change was that and this row is certainly the original.
+    private func rowReplaced(byCopyOf original: Memory, in holder: Memory) throws(StoreError) -> Memory? {
+        let planner = MergePlanner(database: database, now: command.at)
+        guard holder.versionFingerprint == original.versionFingerprint, try !planner.isWrittenFirstHand(holder) else {
+            return nil
+        }
+        // A copy keeps the creation time of its own id.
+        let isFresh = original.createdAt.hasSameBytes(as: original.updatedAt)
+        guard try planner.isWrittenFirstHand(original) || isFresh else { return nil }
+        let previous = try database.row(
+            """
+            SELECT \(Table.changes.columns.joined(separator: ", ")) FROM changes
+            WHERE number >= ?1 AND number < ?2 AND id = ?3 AND before IS NOT NULL ORDER BY number LIMIT 1
+            """,
+            [
+                .integer(Change.number(index: holder.version)), .integer(Change.number(index: holder.version + 1)),
+                .text(holder.id),
+            ]
+        ) { statement throws(StoreError) in try Change(statement) }?.before
+        guard let previous, !previous.hasSameTitle(as: holder), !previous.content.hasSameBytes(as: holder.content),
+            try database.titleHolder(for: previous) == nil
+        else { return nil }
+        return previous
+    }
+
+    /// Takes an id out of the memory that it is merged into, which then shows what is left.
+    private mutating func unmerge(_ id: String) throws(StoreError) {
+        let holderID = try database.holderID(of: id)
+        try context.forgetOtherID(id)
+        try context.dropClaim(of: id)
+        guard let holderID, let holder = try context.memory(id: holderID) else { return }
+        try show(database.unmerged(holder.memory), over: holder)
+        try resend(holderID)
+    }
+
+    /// Writes the newest row of a live id, with the text of a merged id where that is newer.
+    private mutating func show(_ own: Memory, over live: MemoryRow) throws(StoreError) {
+        var shown = own
+        for claim in try database.mergedClaims(in: own) where claim.isNewer(than: shown) {
+            shown = PushMerge.merged(claim.lasting(at: command.at), into: shown)
+        }
+        if !shown.isNewer(than: live.memory) {
+            // Peers may have the row as it was shown, and accept only a later one.
+            let isSame = shown.hasSameTitle(as: live.memory) && shown.content.hasSameBytes(as: live.memory.content)
+            let previous = live.memory.updatedAt
+            shown.updatedAt = isSame ? previous : context.later(previous, than: previous)
+        }
+        let claim = try database.claim(of: own.id)
+        let awaitsTitle = claim.map { !$0.hasSameTitle(as: live.memory) && $0.isNewer(than: own) } ?? false
+        if !awaitsTitle {
+            if shown.isNewer(than: own) { try context.putClaim(own) } else { try context.dropClaim(of: own.id) }
+        }
+        try write(shown, over: live)
+    }
+
+    private mutating func write(_ memory: Memory, over live: MemoryRow, origin: String? = nil) throws(StoreError) {
+        guard !memory.versioned(live.memory.version).hasSameBytes(as: live.memory) else { return }
+        let sender = context.origin
+        context.origin = origin ?? sender
+        defer { context.origin = sender }
+        try context.write(memory.versioned(context.index), over: live)
+        report.changed += 1
+    }
+
+    // MARK: Claims
+
+    /// Gives each freed title to the rows that claim it, and carries out renames that wait for each other.
+    private mutating func settleClaims() throws(StoreError) {
+        try mergeClaimsOnFreedTitles()
+        var visited: Set<[UInt8]> = []
+        while let id = waiting.popLast() {
+            guard let live = try memberOfRenameCycle(from: id, visited: &visited) else { continue }
+            // No client can write a control character into a title. The memory has its new one before this command ends.
+            var aside = live.memory
+            aside.title = "\u{1}\(aside.id)"
+            try write(aside, over: live)
+            freedTitles.append(live.memory)
+            try mergeClaimsOnFreedTitles()
+        }
+    }
+
+    private mutating func mergeClaimsOnFreedTitles() throws(StoreError) {
+        let planner = MergePlanner(database: database, now: command.at)
+        while let freed = freedTitles.popLast() {
+            // Renames go first, because a merged id can share the title and a live memory cannot.
+            var claims: [(memory: Memory, isLive: Bool)] = []
+            for claim in try database.claims(on: freed) {
+                claims.append((claim, try context.memory(id: claim.id) != nil))
+            }
+            claims.sort { $0.isLive != $1.isLive ? $0.isLive : $0.memory.isNewer(than: $1.memory) }
+            for (claim, isLive) in claims {
+                if isLive, try context.memory(id: claim.id)?.memory.hasSameTitle(as: claim) == true { continue }
+                if !isLive { try context.forgetOtherID(claim.id) }
+                try context.dropClaim(of: claim.id)
+                try carryOut(planner.step(for: claim), claim)
+            }
+        }
+    }
+
+    /// Follows waiting renames from holder to holder.
+    /// - Returns: a memory on a cycle, such as two that swap their titles; nil if the chain ends.
+    private func memberOfRenameCycle(from start: String, visited: inout Set<[UInt8]>) throws(StoreError) -> MemoryRow? {
+        let planner = MergePlanner(database: database, now: command.at)
+        var chain: Set<[UInt8]> = []
+        var next = try context.memory(id: start)
+        while let live = next {
+            let id = Array(live.memory.id.utf8)
+            if chain.contains(id) { return live }
+            guard visited.insert(id).inserted, let claim = try database.claim(of: live.memory.id),
+                !claim.hasSameTitle(as: live.memory), claim.isNewer(than: live.memory),
+                try !planner.isSpurious(claim, live: live.memory)
+            else { return nil }
+            chain.insert(id)
+            next = try database.titleHolder(for: claim)
+        }
+        return nil
+    }
+
+    // MARK: Deletions and archivings
+
+    /// - Parameter time: when a Mneme store deleted it; nil from v0.6.3, and for a deletion from before it had peers.
+    private mutating func takeDeletion(_ id: String, at time: Int64?) throws(StoreError) {
+        let known = try database.presenceTime(of: id)
+        let wasDeleted = try context.isBuried(id)
+        let isOverruled = command.storeID != nil && known.map { $0 > time ?? .min } ?? false
+        if isOverruled {
+            report.noop += 1
+            return try resend(id)
+        }
+        if let live = try context.memory(id: id) {
+            try archiveIfWritten(live.memory, after: time)
+            try release(live.memory)
+            try context.remove(live)
+            report.deleted += 1
+            report.changed += 1
+        } else if try removeMergedID(id) {
+            try context.record(.deleted, id: id, detail: Change.otherID)
+            report.deleted += 1
+        } else {
+            try context.takeDeletionOfAbsent(id, &report)
+        }
+        if let time, !wasDeleted {
+            try context.setPresenceTime(PresenceTime(id: id, nanoseconds: time))
+        } else if let known, wasDeleted, isFirstHand {
+            // The deletion was relayed here before its sender's own push arrived.
+            try context.setPresenceTime(PresenceTime(id: id, nanoseconds: known), sender: command.sender)
+        }
+    }
+
+    /// A deletion wins over a later write here, but the client that deleted never saw that text.
+    private func archiveIfWritten(_ memory: Memory, after deletion: Int64?) throws(StoreError) {
+        guard let deletion, let written = Timestamp.parse(memory.updatedAt), written > deletion,
+            try MergePlanner(database: database, now: command.at).isWrittenFirstHand(memory)
+        else { return }
+        try context.keepInArchive(memory, reason: "written after a peer deleted it", at: command.at)
+    }
+
+    /// - Parameter time: when a Mneme store archived it. A memory that was written or restored later stays.
+    private mutating func takeArchiving(_ id: String, at time: Int64?) throws(StoreError) {
+        if let live = try context.memory(id: id) {
+            let own = try database.unmerged(live.memory)
+            if let time, let written = Timestamp.parse(own.updatedAt), written > time { return try resend(id) }
+            try release(live.memory)
+            try archive(live, as: own, reason: ArchiveEnd.toldReason)
+        } else {
+            let claim = try database.claim(of: id)
+            guard try removeMergedID(id) else {
+                report.noop += 1
+                return
+            }
+            if let claim { try context.keepInArchive(claim, reason: ArchiveEnd.toldReason, at: command.at) }
+        }
+        report.archived += 1
+        report.changed += 1
+    }
+
+    /// Removes an id that is merged into another memory. That memory leaves too if the id had its text or a newer one,
+    /// but only to the archive and without telling the peers, since the sender may never have seen it.
+    /// - Returns: false if the id is not merged into a live memory.
+    private mutating func removeMergedID(_ id: String) throws(StoreError) -> Bool {
+        guard let holderID = try database.holderID(of: id), let holder = try context.memory(id: holderID) else {
+            return false
+        }
+        let (claim, own) = (try database.claim(of: id), try database.unmerged(holder.memory))
+        report.changed += 1
+        if let claim, own.isNewer(than: claim) || !own.hasSameTitle(as: claim) {
+            try unmerge(id)
+        } else {
+            try context.dropClaim(of: id)
+            try release(holder.memory)
+            try archive(holder, as: own, reason: ArchiveEnd.mergedReason)
+        }
+        return true
+    }
+
+    /// Call it before a memory is removed for a peer: the ids merged into it stay, and claim its title.
+    private mutating func release(_ holder: Memory) throws(StoreError) {
+        for id in try context.otherIDs(of: holder.id) { try context.forgetOtherID(id) }
+        freedTitles.append(holder)
+    }
+
+    private func archive(_ live: MemoryRow, as own: Memory, reason: String) throws(StoreError) {
+        try context.keepInArchive(own, reason: reason, at: command.at)
+        try context.archiveLinks(of: own.id)
+        try context.remove(live, as: .archived, isArchived: true)
+    }
+
+    // MARK: Corrections
+
+    /// Sends the state of an id to the peers again, because one of them has an outdated row of it. A v0.6.3 node merges
+    /// the current holder of the title into that row, so the holder is sent again too.
+    private func correct(_ kind: ChangeKind, _ outdated: Memory) throws(StoreError) {
+        if kind == .stored {
+            try resend(outdated.id, detail: Change.renamed)
+        } else {
+            try record(kind, id: outdated.id, origin: nil)
+        }
+        guard let holder = try database.titleHolder(for: outdated)?.memory, !holder.id.hasSameBytes(as: outdated.id)
+        else { return }
+        try resend(holder.id)
+    }
+
+    private func resend(_ id: String, detail: String? = nil) throws(StoreError) {
+        guard let memory = try context.memory(id: id)?.memory else { return }
+        try record(.stored, id: id, namespace: memory.namespace, detail: detail, origin: Change.correction)
+    }
+
+    private func record(
+        _ kind: ChangeKind, id: String, namespace: String? = nil, detail: String? = nil, origin: String?
+    ) throws(StoreError) {
+        let sender = context.origin
+        context.origin = origin
+        defer { context.origin = sender }
+        try context.record(kind, id: id, other: namespace, detail: detail)
+    }
+}

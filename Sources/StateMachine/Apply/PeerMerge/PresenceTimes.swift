@@ -1,0 +1,101 @@
+/// Orders the deletion of an id against its revival by an import or a restore.
+///
+/// A tombstone outlasts any edit at another store, so the time of a row cannot say that an id was brought back on
+/// purpose. Deletions and revivals have times of their own, which Mneme stores exchange. The later one wins.
+
+/// When an id was deleted, archived or revived.
+public struct PresenceTime: CommandBody {
+    public var id: String
+    /// Since 1970 UTC.
+    public var nanoseconds: Int64
+
+    public init(id: String, nanoseconds: Int64) {
+        self.id = id
+        self.nanoseconds = nanoseconds
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.text(id)
+        writer.signed(nanoseconds)
+    }
+    init(from reader: inout ByteReader) throws(CodecError) {
+        id = try reader.text("id")
+        nanoseconds = try reader.signed("time")
+    }
+}
+
+extension Database {
+    /// - Returns: nil if the id was never deleted or revived beside a peer.
+    func presenceTime(of id: String) throws(StoreError) -> Int64? {
+        guard hasIntegrityTables else { return nil }
+        return try row("SELECT at FROM presence_times WHERE id = ?1", [.text(id)]) { $0.int64(0) }
+    }
+
+    func hasTombstone(_ id: String) throws(StoreError) -> Bool {
+        try row("SELECT 1 FROM tombstones WHERE id = ?1", [.text(id)]) { _ in true } ?? false
+    }
+}
+
+extension StoreReader {
+    /// When a memory was archived, and no earlier than its last write.
+    public func archivingTime(of id: String) throws(StoreError) -> PresenceTime? {
+        let time = try database.row("SELECT archived_at, updated_at FROM archive WHERE id = ?1", [.text(id)]) {
+            Timestamp.latest($0.text(0), $0.text(1))
+        }
+        return time.flatMap { Timestamp.parse($0) }.map { PresenceTime(id: id, nanoseconds: $0) }
+    }
+
+    /// When a live memory was revived, or a deleted one was deleted.
+    public func presenceTime(of id: String) throws(StoreError) -> PresenceTime? {
+        try database.presenceTime(of: id).map { PresenceTime(id: id, nanoseconds: $0) }
+    }
+}
+
+extension ApplyContext {
+    /// Whether this store sends its changes to peers. A store without any skips the bookkeeping for them.
+    var isFederated: Bool { meta.hasIntegrityRules && !peerStanding.peers.isEmpty }
+
+    /// Records that the id is deleted or revived now. The time exceeds the previous one, whatever the clocks say.
+    func advancePresenceTime(of id: String) throws(StoreError) {
+        let previous = try database.presenceTime(of: id)
+        guard isFederated || previous != nil else { return }
+        let next = max(entryTime, previous.map { $0 < .max ? $0 + 1 : $0 } ?? entryTime)
+        try put(.presenceTimes, [.text(id), .integer(next), .optional(origin)])
+    }
+
+    /// - Parameter sender: the v0.6.3 node that deleted the id.
+    func setPresenceTime(_ time: PresenceTime, sender: String? = nil) throws(StoreError) {
+        try put(.presenceTimes, [.text(time.id), .integer(time.nanoseconds), .optional(sender)])
+    }
+
+    func forgetPresenceTime(of id: String) throws(StoreError) {
+        if meta.hasIntegrityRules { try removeIfPresent(.presenceTimes, key: [.text(id)]) }
+    }
+
+    /// Removes the tombstone of an id that a client brings back, so that the deletion loses at the peers too.
+    /// - Parameter evenIfNotDeleted: also overrule a deletion that only a peer knows of.
+    func revive(_ id: String, evenIfNotDeleted: Bool = false) throws(StoreError) {
+        guard meta.hasIntegrityRules else { return try unbury(id) }
+        guard try isBuried(id) || evenIfNotDeleted else { return }
+        try advancePresenceTime(of: id)
+        try unbury(id)
+    }
+
+    func takeRevival(_ revival: PresenceTime) throws(StoreError) {
+        guard revival.nanoseconds > (try database.presenceTime(of: revival.id) ?? .min) else { return }
+        try setPresenceTime(revival)
+        try unbury(revival.id)
+    }
+
+    /// Whether the sender of a push stored this row after it had deleted the id itself.
+    ///
+    /// A v0.6.3 node can fetch a row back from a peer that its deletion has not reached yet. The next store of that title
+    /// there reuses the id, and is pushed with a new `created_at`.
+    func isStoredAgain(_ incoming: Memory) throws(StoreError) -> Bool {
+        guard try isBuried(incoming.id), let created = Timestamp.parse(incoming.createdAt) else { return false }
+        return try row(
+            "SELECT 1 FROM presence_times WHERE id = ?1 AND sender = ?2 AND at < ?3",
+            [.text(incoming.id), .optional(origin), .integer(created)]
+        ) { _ in true } ?? false
+    }
+}

@@ -1,0 +1,67 @@
+/// Keeps the rows that `memories` cannot show while two ids claim one title, so that a merge by title can be undone.
+///
+/// Two ids meet on a title because two stores created it at once, or because the deletion or rename that freed it is
+/// still under way. The row alone does not say which. A claim is the newest row of an id in one of three situations:
+///
+/// - The id is merged into the holder of its title (`other_ids`).
+/// - The id holds the title, but shows the text or the time of a merged id.
+/// - The id is live under another title, and its rename waits until the title is free.
+
+extension Database {
+    func claim(of id: String) throws(StoreError) -> Memory? {
+        try claims("WHERE id = ?1", [.text(id)]).first
+    }
+
+    func claims(on title: Memory) throws(StoreError) -> [Memory] {
+        try claims("WHERE namespace = ?1 AND title = ?2 ORDER BY id", [.text(title.namespace), .text(title.title)])
+    }
+
+    /// The claims on this title by the ids that are merged into the memory.
+    func mergedClaims(in holder: Memory) throws(StoreError) -> [Memory] {
+        try claims("WHERE id IN (SELECT id FROM other_ids WHERE memory_id = ?1) ORDER BY id", [.text(holder.id)])
+            .filter { $0.hasSameTitle(as: holder) }
+    }
+
+    /// The id of the memory that this one is merged into.
+    func holderID(of id: String) throws(StoreError) -> String? {
+        try row("SELECT memory_id FROM other_ids WHERE id = ?1", [.text(id)]) { $0.text(0) }
+    }
+
+    /// A live memory as it would be if no other id had been merged into it.
+    func unmerged(_ live: Memory) throws(StoreError) -> Memory {
+        guard let claim = try claim(of: live.id), claim.hasSameTitle(as: live) else { return live }
+        return claim
+    }
+
+    private func claims(_ condition: String, _ values: [Value]) throws(StoreError) -> [Memory] {
+        guard hasIntegrityTables else { return [] }
+        return try rows("SELECT memory FROM title_claims \(condition)", values) { statement throws(StoreError) in
+            var reader = ByteReader(statement.blob(0))
+            do throws(CodecError) { return try OutcomeCodec.readMemory(from: &reader) } catch {
+                throw StoreError(doing: "read a title claim", message: "it does not decode: \(error)")
+            }
+        }
+    }
+}
+
+extension ApplyContext {
+    func putClaim(_ memory: Memory) throws(StoreError) {
+        var writer = ByteWriter(capacity: 512)
+        OutcomeCodec.write(memory, to: &writer)
+        try put(.titleClaims, [.text(memory.id), .text(memory.namespace), .text(memory.title), .blob(writer.bytes)])
+        mayHaveClaims = true
+    }
+
+    func dropClaim(of id: String) throws(StoreError) {
+        if mayHaveClaims { try removeIfPresent(.titleClaims, key: [.text(id)]) }
+    }
+}
+
+extension Memory {
+    /// Whether both have the same title in the same namespace.
+    public func hasSameTitle(as other: Memory) -> Bool {
+        title.hasSameBytes(as: other.title) && namespace.hasSameBytes(as: other.namespace)
+    }
+
+    public func isNewer(than other: Memory) -> Bool { Timestamp.isLater(updatedAt, than: other.updatedAt) }
+}

@@ -1,0 +1,57 @@
+/// Remembers under which id each version of a text was written, to recognize its copies under other ids.
+///
+/// v0.6.3 merges rows by title. If it receives a title that it still has under another id, that id takes over the text
+/// and its `updated_at`, and then looks like a newer version of the wrong memory.
+
+struct VersionOwner {
+    var id: String
+    /// A client wrote the version here or at the v0.6.3 node that pushed it. A fetched or relayed row may be a copy.
+    var isFirstHand: Bool
+}
+
+extension Memory {
+    /// Identifies one version of a text under any id.
+    var versionFingerprint: Int64 { fingerprint(with: Timestamp.normal(updatedAt) ?? updatedAt) }
+    /// Identifies the text of this id at any time. v0.6.3 gives a row a new `updated_at` when it restores it.
+    var restoreFingerprint: Int64 { fingerprint(with: "restored \(id)") }
+
+    private func fingerprint(with qualifier: String) -> Int64 {
+        var writer = ByteWriter(capacity: content.utf8.count + 256)
+        // Peers receive texts with plain line ends.
+        writer.texts([
+            qualifier, namespace, WrittenText.withPlainLineEnds(title), WrittenText.withPlainLineEnds(content),
+        ])
+        return SHA256Digest.of(writer.bytes).prefix(8).reduce(0) { $0 << 8 | Int64($1) }
+    }
+}
+
+extension Database {
+    func versionOwner(_ fingerprint: Int64) throws(StoreError) -> VersionOwner? {
+        guard hasIntegrityTables else { return nil }
+        return try row("SELECT id, is_first_hand FROM version_owners WHERE fingerprint = ?1", [.integer(fingerprint)]) {
+            VersionOwner(id: $0.text(0), isFirstHand: $0.int64(1) == 1)
+        }
+    }
+}
+
+extension ApplyContext {
+    /// The first owner of a version stays, unless it was learned second-hand and this one is first-hand.
+    func noteVersionOwner(_ fingerprint: @autoclosure () -> Int64, id: String, isFirstHand: Bool) throws(StoreError) {
+        guard isFederated else { return }
+        let fingerprint = fingerprint()
+        if let known = try database.versionOwner(fingerprint), known.isFirstHand || !isFirstHand { return }
+        try put(
+            .versionOwners,
+            [.integer(fingerprint), .text(id), .integer(isFirstHand ? 1 : 0), .integer(Change.number(index: index))])
+    }
+
+    /// Owners are kept as long as the changes of their time. More are removed than a command can add on average.
+    func forgetVersionOwners(before number: Int64) throws(StoreError) {
+        guard meta.hasIntegrityRules else { return }
+        let old = try rows(
+            "SELECT fingerprint FROM version_owners WHERE number < ?1 ORDER BY number, fingerprint LIMIT ?2",
+            [.integer(number), .count(4 * ChangeLimits.removedTogether)]
+        ) { $0.int64(0) }
+        for fingerprint in old { try remove(.versionOwners, key: [.integer(fingerprint)]) }
+    }
+}

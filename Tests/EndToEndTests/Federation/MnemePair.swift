@@ -1,0 +1,79 @@
+/// Two single Mneme nodes that name each other as peers, each with a directory and a port that survive a restart.
+import Client
+import ClusterTools
+import JSON
+import Testing
+
+final class MnemePair {
+    let directory: String
+    private let ports: [Int]
+    private var nodes: [SingleNode?] = [nil, nil]
+
+    private init(directory: String) throws {
+        self.directory = directory
+        ports = try LoopbackPorts.free(2)
+    }
+
+    static func run(_ body: (MnemePair) async throws -> Void) async throws {
+        let directory = try TemporaryDirectory(prefix: "mneme-pair")
+        let pair = try MnemePair(directory: directory.path)
+        var failure: (any Error)?
+        do {
+            for place in 0..<2 { try await pair.start(place) }
+            try await pair.settle()
+            try await body(pair)
+        } catch {
+            failure = error
+        }
+        for place in 0..<2 { await pair.stop(place) }
+        try directory.remove()
+        if let failure { throw failure }
+    }
+
+    subscript(place: Int) -> MemoryClient { MemoryClient(endpoints: [Endpoint(host: "127.0.0.1", port: ports[place])]) }
+    func url(_ place: Int) -> String { "http://127.0.0.1:\(ports[place])" }
+
+    /// - Parameter peers: nil names the other node.
+    func start(_ place: Int, data: String? = nil, peers: [String]? = nil) async throws {
+        let peers = peers ?? [url(1 - place)]
+        nodes[place] = try await SingleNode.start(
+            data: data ?? "\(directory)/\(place)", output: "\(directory)/\(place)-\(UInt32.random(in: 0...(.max))).log",
+            ["--port", "\(ports[place])"]
+                + (peers.isEmpty ? [] : Mesh.arguments(peers: peers, quorum: 1, catchUpSeconds: 1)))
+    }
+
+    func stop(_ place: Int) async {
+        await nodes[place]?.stop()
+        nodes[place] = nil
+    }
+
+    /// Waits until each node has sent the other all its changes, and those that the other's changes caused.
+    func settle() async throws {
+        for place in [0, 1, 0, 1] { try await self[place].waitUntilPeersHaveAll() }
+    }
+}
+
+extension MemoryClient {
+    nonisolated func waitUntilPeersHaveAll() async throws {
+        try await eventually("the peers have every change") {
+            let peers = try await status(of: 0).document["federation"]?["peers"]?.arrayValue ?? []
+            return !peers.isEmpty && peers.allSatisfy { $0["copying"] == false && $0["owed_changes"] == 0 }
+        }
+    }
+
+    /// The content of each live memory, by its id.
+    func texts() async throws -> [String: String] { try await allMemories().mapValues(\.content) }
+
+    /// Swaps the titles of two memories by three updates.
+    func swap(_ first: String, titled firstTitle: String, _ second: String, titled secondTitle: String) async throws {
+        for (id, title) in [(first, "spare"), (second, firstTitle), (first, secondTitle)] {
+            #expect(try await ask("PUT", "/memories/\(id)", ["title": .string(title)]).status == 200)
+        }
+    }
+
+    /// Makes the node send everything to a peer again.
+    func forgetPeer(_ address: String) async throws {
+        let request = ClientRequest(method: "DELETE", target: "/cluster/v1/peers?address=\(address)")
+        #expect(try await sendOnce(request, to: 0, timeoutMilliseconds: 30_000).response.status == 200)
+    }
+}

@@ -1,0 +1,120 @@
+/// Titles that are reused, renamed and swapped beside a v0.6.3 node, which merges by title and keeps no tombstones.
+import Client
+import ClusterTools
+import FormerPeer
+import JSON
+import Testing
+
+@Suite(.serialized) struct TitleFederationTests {
+    /// Catch-up is off, so that only the sender can put the peer right.
+    private static func withPeer(_ body: (MemoryClient, FormerPeer) async throws -> Void) async throws {
+        var options = Mesh.Options()
+        options.peers = 1
+        options.quorum = 1
+        options.catchUpSeconds = 0
+        try await Mesh.run(options) { mesh in
+            try await mesh.client.waitUntilPeersHaveAll()
+            try await body(mesh.client, mesh.peers[0])
+        }
+    }
+
+    @Test func `a title that the peer stores, deletes and stores again is in both, on a slow line`() async throws {
+        try await Self.withPeer { client, peer in
+            peer.inject(PeerFault(.hold(.milliseconds(30))))
+            var expected: [String: String] = [:]
+            for number in 0..<15 {
+                let old = try await peer.remember("plan \(number)", "old")
+                #expect(try await peer.call("DELETE", "/api/v1/memories/\(old)").status == 200)
+                expected[try await peer.remember("plan \(number)", "new")] = "new"
+            }
+            try await client.waitUntilPeersHaveAll()
+            #expect(try await client.texts() == expected)
+            #expect(peer.rows.mapValues(\.content) == expected)
+            #expect(!peer.heard.contains { $0.list == "memories" }, "its own rows are not sent back")
+        }
+    }
+
+    @Test func `a deletion that arrives after the next memory of its title takes only its own`() async throws {
+        try await Self.withPeer { client, peer in
+            try peer.setPeers([])
+            let old = try await peer.remember("plan", "old")
+            try await client.push("memories", [try #require(peer.memory(old)).json])
+            _ = try await peer.call("DELETE", "/api/v1/memories/\(old)")
+            let new = try await peer.remember("plan", "new")
+            try await client.push("memories", [try #require(peer.memory(new)).json])
+            try await client.push("deletions", [.string(old)])
+            try await client.waitUntilPeersHaveAll()
+            #expect(try await client.texts() == [new: "new"])
+            #expect(peer.rows.mapValues(\.content) == [new: "new"])
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `memories that swap titles keep their texts, by the stream and by a whole copy`(isCopied: Bool) async throws {
+        try await Self.withPeer { client, peer in
+            let (blue, green) = (try await client.remember("blue", "b"), try await client.remember("green", "g"))
+            let red = try await client.remember("red", "r")
+            try await client.waitUntilPeersHaveAll()
+            peer.inject(PeerFault(.error))
+            try await client.swap(blue, titled: "blue", green, titled: "green")
+            #expect(try await client.ask("PUT", "/memories/\(red)", ["title": "pink"]).status == 200)
+            if isCopied {
+                try await client.forgetPeer(peer.url)
+                try await eventually("the copy has begun") {
+                    try await client.status(of: 0).document["federation"]?["peers"]?.arrayValue?.first?["copying"]
+                        == true
+                }
+            }
+            peer.inject(nil)
+            try await client.waitUntilPeersHaveAll()
+            #expect(try await peer.rows == client.allMemories())
+            #expect(try await client.ask("DELETE", "/memories/\(blue)").status == 200)
+            try await client.waitUntilPeersHaveAll()
+            #expect(peer.rows.mapValues(\.content) == [green: "g", red: "r"])
+        }
+    }
+
+    @Test func `a policy still holds at the peer after its standard is renamed`() async throws {
+        try await Self.withPeer { client, peer in
+            let policy: JSONValue = ["governance": ["write": "owner"]]
+            let id = try await client.remember(
+                "rules", "text", JSONObject([("namespace", "ops"), ("agent_id", "ada"), ("metadata", policy)]))
+            #expect(
+                try await client.ask("POST", "/namespaces/ops/standard", ["id": .string(id)], agent: "ada").status
+                    == 201)
+            try await client.waitUntilPeersHaveAll()
+            #expect(try await client.ask("PUT", "/memories/\(id)", ["title": "new rules"], agent: "ada").status == 200)
+            try await client.waitUntilPeersHaveAll()
+            #expect(peer.memory(id)?.title == "new rules")
+            let write: JSONValue = ["title": "t", "content": "c", "namespace": "ops", "agent_id": "stranger"]
+            #expect(try await peer.call("POST", "/api/v1/memories", write).status == 403)
+        }
+    }
+
+    @Test func `a text that the peer wrote after a rename here wins in both`() async throws {
+        try await Self.withPeer { client, peer in
+            let id = try await client.remember("old title", "earlier")
+            try await client.waitUntilPeersHaveAll()
+            try peer.setPeers([])
+            peer.inject(PeerFault(.error))
+            #expect(try await client.ask("PUT", "/memories/\(id)", ["title": "new title"]).status == 200)
+            #expect(try await peer.call("PUT", "/api/v1/memories/\(id)", ["content": "later"]).status == 200)
+            peer.inject(nil)
+            try await client.waitUntilPeersHaveAll()
+            #expect(try await client.texts() == [id: "later"])
+            #expect(try await peer.rows == client.allMemories())
+        }
+    }
+
+    @Test func `a renamed row that the peer rejects does not cost it the one that it has`() async throws {
+        try await Self.withPeer { client, peer in
+            let id = try await client.remember("old title")
+            try await client.waitUntilPeersHaveAll()
+            peer.forgetReceived()
+            peer.inject(PeerFault(.rejection))
+            #expect(try await client.ask("PUT", "/memories/\(id)", ["title": "new title"]).status == 200)
+            try await client.waitUntilPeersHaveAll()
+            #expect(!peer.heard.contains { $0.list == "deletions" })
+        }
+    }
+}

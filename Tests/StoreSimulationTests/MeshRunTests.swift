@@ -1,0 +1,19 @@
+/// The title workload on simulated stores that federate. `make mesh-sim` runs more seeds.
+import MeshSimulator
+import Testing
+
+@Suite struct MeshRunTests {
+    @Test(arguments: UInt64(1)...20)
+    func `no acknowledged memory is lost`(seed: UInt64) async throws {
+        let judgement = try await MeshRun(seed: seed).perform()
+        #expect(judgement.result == .valid, "\(judgement.violations.first?.text ?? "")")
+    }
+
+    @Test func `the merge rules of feature level 7 are found to lose memories`() async throws {
+        var texts: [String] = []
+        for seed in UInt64(1)...20 where !texts.contains(where: { $0.contains("has lost") }) {
+            texts += try await MeshRun(seed: seed, level: 7).perform().violations.map(\.text)
+        }
+        #expect(texts.contains { $0.contains("has lost") })
+    }
+}

@@ -1,0 +1,101 @@
+/// Clients reuse a few titles across a cluster, a single Mneme node and two v0.6.3 nodes, and no acknowledged memory may
+/// be lost (`TitleStory`, `TitleJudge`).
+import Client
+import JSON
+import Judges
+
+public struct TitleWorkload: Workload {
+    public static let plain = TitleWorkload(name: "titles", delayMilliseconds: 0)
+    public static let delayed = TitleWorkload(name: "titles-delayed", delayMilliseconds: 50)
+
+    private static let storyLength = 10
+    /// Far more than two catch-ups and the longest backoff of a sender.
+    private static let settleLimit = Duration.seconds(90)
+    /// Longer than the catch-up interval and the relay delay.
+    private static let checkPause = Duration.milliseconds(2_500)
+
+    public let name: String
+    /// Between any two stores, in each direction.
+    private let delayMilliseconds: Int
+    public let isInMesh = true
+    public var summary: String {
+        "titles are deleted, reused, renamed and swapped across Mneme and v0.6.3, with \(delayMilliseconds) ms of delay"
+    }
+
+    public func problem(with database: any Database) -> String? { MeshWorkload().problem(with: database) }
+
+    public func prepare(_ bed: TestBed) async throws(HarnessError) {
+        await bed.mesh?.proxy.setBaseDelay(milliseconds: delayMilliseconds)
+        try await bed.mesh?.start(beside: bed.database)
+    }
+
+    public func step(_ worker: inout Worker) async {
+        guard let mesh = worker.bed.mesh else { return }
+        let usable = worker.dice.chance(1, of: 2) ? MeshJudge.mnemeStores : StoreMesh.names
+        var story = TitleStory(
+            namespace: "t\(worker.bed.uniqueNumber())", stores: usable.shuffled(using: &worker.dice),
+            length: Self.storyLength)
+        while !worker.bed.isCalm, var write = story.next(using: &worker.dice) {
+            let place = StoreMesh.names.firstIndex(of: write.store) ?? 0
+            let connection =
+                place == 0
+                ? worker.connection(to: worker.nextPlace())
+                : NodeConnection(mesh.endpoint(of: place, worker.bed.database))
+            await worker.perform(TitleJudge.writeFunction, key: write.row.namespace, write.json, named: write.store) {
+                await write.perform { await Self.send($0, $1, $2, on: connection) }
+                return Self.answer(to: write)
+            }
+            story.record(write)
+            // Half of the requests follow at once, while the previous one is still on its way to the peers.
+            if worker.dice.chance(1, of: 2) { await pause(worker.dice.wait(meanMilliseconds: 200)) }
+        }
+    }
+
+    private static func send(
+        _ method: String, _ target: String, _ body: JSONValue?, on connection: NodeConnection
+    ) async -> (TitleWrite.Outcome, JSONValue) {
+        let request =
+            body.map { ClientRequest.with(method, target, $0) } ?? ClientRequest(method: method, target: target)
+        switch await MeshStory.send(request, on: connection) {
+        case .ok(let result, _, _):
+            return (result["told"] == true ? .replicated : .committed, result["answer"] ?? .null)
+        case .failed, .mismatch: return (.refused, .null)
+        case .unknown: return (.unknown, .null)
+        }
+    }
+
+    private static func answer(to write: TitleWrite) -> Answer {
+        switch write.outcome {
+        case .refused: .failed("refused")
+        case .unknown: .unknown("no response")
+        case .replicated, .committed:
+            .ok(["id": .string(write.row.id), "outcome": .string(write.outcome.rawValue)], version: nil, index: nil)
+        }
+    }
+
+    /// Lists all stores until nothing is wrong twice in a row, since a late row can undo what was right.
+    public func finish(_ worker: inout Worker) async {
+        guard worker.number == 0, let mesh = worker.bed.mesh else { return }
+        let bed = worker.bed
+        // The final judgement reports a history that cannot be paired.
+        let writes = TitleJudge.writes(in: (try? Call.pair(bed.recorder.events)) ?? [])
+        let deadline = ContinuousClock.now + Self.settleLimit
+        var stores: [String: [TitleRow]] = [:]
+        var goodChecks = 0
+        while goodChecks < 2, ContinuousClock.now < deadline, await pause(Self.checkPause) {
+            for (place, name) in StoreMesh.names.enumerated() {
+                let connection = NodeConnection(mesh.endpoint(of: place, bed.database))
+                let (_, page) = await Self.send("GET", "/api/v1/sync/since?limit=10000", nil, on: connection)
+                stores[name] = page["memories"]?.arrayValue?.map(TitleRow.init)
+            }
+            goodChecks = TitleJudge.judge(writes, finally: stores).result == .valid ? goodChecks + 1 : 0
+        }
+        for (name, rows) in stores.sorted(by: { $0.key < $1.key }) {
+            await worker.perform(TitleJudge.listFunction, .string(name), named: name) {
+                .ok(.array(rows.map(\.json)), version: nil, index: nil)
+            }
+        }
+    }
+
+    public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] { [TitleJudge.judge(calls)] }
+}

@@ -1,0 +1,98 @@
+/// Checks that every memory of the title workload that was acknowledged, and not deleted or overwritten, is in every
+/// store at the end. Stores that agree with each other prove nothing here.
+///
+/// A namespace that was written only through Mneme stores must also hold nothing else, and keep each id and title.
+/// Three situations of docs/federation-scenarios.md are exempt, because a v0.6.3 node decides them:
+///
+/// - S7: a memory that was restored and then archived again may be live.
+/// - S30, S31: if one of a v0.6.3 node's pushes in the namespace was not confirmed, a memory may be lost that this node
+///   renamed, or stored under an id that it had deleted.
+import JSON
+
+public enum TitleJudge {
+    /// The input is `TitleWrite.json`. The output has the memory's id and the `TitleWrite.Outcome`.
+    public static let writeFunction = "title-write"
+    /// The input is the name of a store, and the output its live memories.
+    public static let listFunction = "title-list"
+
+    public static func judge(_ calls: [Call]) -> Judgement {
+        var stores: [String: [TitleRow]] = [:]
+        for call in calls where call.function == listFunction && call.outcome == .ok {
+            stores[call.input.stringValue ?? ""] = call.output.arrayValue?.map(TitleRow.init)
+        }
+        return judge(writes(in: calls), finally: stores)
+    }
+
+    public static func writes(in calls: [Call]) -> [TitleWrite] {
+        calls.filter { $0.function == writeFunction }.compactMap { call in
+            guard let kind = call.input["kind"]?.stringValue.flatMap(TitleWrite.Kind.init) else { return nil }
+            var write = TitleWrite(kind: kind, store: call.node ?? "", row: TitleRow(call.input["row"] ?? .null))
+            if call.outcome == .fail { write.outcome = .refused }
+            if call.outcome == .ok {
+                write.outcome = call.output["outcome"]?.stringValue.flatMap(TitleWrite.Outcome.init) ?? .unknown
+                write.row.id = call.output["id"]?.stringValue ?? ""
+            }
+            return write
+        }
+    }
+
+    /// - Parameter stores: the live memories of each store, by its name.
+    public static func judge(_ writes: [TitleWrite], finally stores: [String: [TitleRow]]) -> Judgement {
+        var judgement = Judgement("titles")
+        for name in MeshJudge.mnemeStores + MeshJudge.formerStores where stores[name] == nil {
+            judgement.doubt("the memories of \(name) could not be read")
+        }
+        let held = stores.mapValues { Dictionary(grouping: $0, by: \.namespace) }
+        let changes = writes.filter { $0.kind != .export && $0.kind != .move && $0.outcome != .refused }
+        var (required, exempt) = (0, 0)
+        for (namespace, writes) in Dictionary(grouping: changes, by: \.row.namespace).sorted(by: { $0.key < $1.key }) {
+            let history = TitleHistory(writes)
+            for (store, rows) in held.sorted(by: { $0.key < $1.key }) {
+                let rows = rows[namespace] ?? []
+                let expected = history.required
+                required += expected.count
+                exempt += history.live.count - expected.count
+                for problem in history.problems(of: rows, expected: expected) {
+                    judgement.violated("\(store) \(problem); it has \(rows). The writes were:\n\(history.text)")
+                }
+            }
+        }
+        judgement.fact("writes", changes.count)
+        judgement.fact("required", required)
+        judgement.fact("exempt", exempt)
+        judgement.need(required, "memory that had to survive")
+        return judgement
+    }
+}
+
+/// The writes to one namespace, in their order.
+private struct TitleHistory {
+    private let writes: [TitleWrite]
+    let live: [TitleRow]
+
+    init(_ writes: [TitleWrite]) {
+        self.writes = writes
+        live = writes.reduce(into: TitleLedger()) { $0.apply($1) }.live
+    }
+
+    var text: String { writes.map { "  \($0.store) \($0.kind) \($0.row) (\($0.outcome))" }.joined(separator: "\n") }
+
+    var required: [TitleRow] {
+        let open = writes.filter { $0.outcome == .unknown }.map(\.row)
+        let atLegacy = writes.filter { MeshJudge.formerStores.contains($0.store) }
+        let lossy = Set(atLegacy.filter { $0.outcome != .replicated }.map(\.store))
+        let atRisk = atLegacy.filter { ($0.kind == .rename || $0.kind == .delete) && lossy.contains($0.store) }
+        return live.filter { row in
+            !atRisk.contains { $0.row.id == row.id } && !open.contains { $0.id == row.id || $0.title == row.title }
+        }
+    }
+
+    func problems(of rows: [TitleRow], expected: [TitleRow]) -> [String] {
+        let lost = expected.filter { row in !rows.contains { $0.text == row.text } }
+        guard lost.isEmpty else { return lost.map { "has lost \($0)" } }
+        let isExact = writes.allSatisfy { $0.outcome != .unknown && MeshJudge.mnemeStores.contains($0.store) }
+        let restored = Set(writes.filter { $0.kind == .restore }.map(\.row.id))
+        let rows = rows.filter { row in !restored.contains(row.id) || live.contains { $0.id == row.id } }
+        return isExact && Set(rows) != Set(live) ? ["should have exactly \(live)"] : []
+    }
+}

@@ -1,0 +1,297 @@
+/// Two Mneme stores and two v0.6.3 nodes on virtual time, under the title workload, with delay, outages, lost responses
+/// and rejected pushes.
+///
+/// The Mneme stores run the product's own sender, catch-up, routes and apply. Everything happens in one task: while a
+/// request is under way, other events run inside its transport. A seed therefore repeats its schedule.
+import Exchange
+import Federation
+import FormerPeer
+import JSON
+import Judges
+import NIOCore
+import RaftCore
+import Service
+import StateMachine
+
+public actor MeshRun {
+    private struct Link: Hashable {
+        var from: Int
+        var to: Int
+    }
+    private enum Fault: CaseIterable { case cut, losesResponses, rejectsPushes }
+    /// A push of a v0.6.3 node that is under way.
+    private struct Push {
+        var link: Link
+        var body: JSONValue
+        /// Index of its write in `writes`.
+        var write: Int
+        /// v0.6.3 gives up after two attempts.
+        var deadline: Int64
+    }
+
+    private static let names = MeshJudge.mnemeStores + MeshJudge.formerStores
+    private static let links = names.indices.flatMap { from in
+        names.indices.filter { $0 != from }.map { Link(from: from, to: $0) }
+    }
+    private static let storyCount = 3
+    private static let nestingMax = 3
+    private static let settleRoundsMax = 20
+
+    private let clock = MeshClock()
+    private let stores: [SimulatedStore]
+    private let trace: (@Sendable (String) -> Void)?
+    private let hasFaults: Bool
+    private var random: SplitMix64
+    private var stories: [TitleStory] = []
+    private var writes: [TitleWrite] = []
+    private var faults: [Link: Fault] = [:]
+    private var pushes: [Push] = []
+    private var senders: [Link: PeerSender] = [:]
+    /// The time up to which a v0.6.3 node has fetched the rows of a peer.
+    private var watermarks: [Link: String] = [:]
+    /// Links whose sender or catch-up is waiting for a response.
+    private var sending: Set<Link> = []
+    private var fetching: Set<Link> = []
+    private var nesting = 0
+    private var isSettling = false
+
+    /// - Parameter level: the feature level of the Mneme stores.
+    public init(seed: UInt64, level: UInt16 = FeatureLevel.max, trace: (@Sendable (String) -> Void)? = nil) throws {
+        var random = SplitMix64(seed: seed)
+        let clock = clock
+        stores = try Self.names.map { name in
+            guard MeshJudge.mnemeStores.contains(name) else { return .legacy(FormerPeer(clockNanoseconds: clock.now)) }
+            return try .mneme(name: name, level: level, seed: random.next(), clock: clock)
+        }
+        for number in 0..<Self.storyCount {
+            let usable = Bool.random(using: &random) ? MeshJudge.mnemeStores : Self.names
+            stories.append(TitleStory(namespace: "t\(number)", stores: usable.shuffled(using: &random), length: 10))
+        }
+        hasFaults = random.next(below: 4) > 0
+        self.random = random
+        self.trace = trace
+    }
+
+    public func perform() async throws -> Judgement {
+        for link in Self.links { try await note(.init(address: address(link)), on: link) }
+        while !stories.isEmpty { await step() }
+        faults = [:]
+        isSettling = true
+        var held = await allRows()
+        var quietRounds = 0
+        for _ in 0..<Self.settleRoundsMax where quietRounds < 2 {
+            clock.advance(milliseconds: 3_000)
+            while !pushes.isEmpty { await deliverLegacyPush() }
+            for link in Self.links { await send(on: link, retriesParked: true) }
+            for link in Self.links { await fetch(on: link) }
+            let now = await allRows()
+            quietRounds = now == held ? quietRounds + 1 : 0
+            held = now
+        }
+        var judgement = TitleJudge.judge(writes, finally: held.mapValues { $0.map(TitleRow.init) })
+        if quietRounds < 2 { judgement.violated("the stores still change after \(Self.settleRoundsMax) rounds") }
+        return judgement
+    }
+
+    private func allRows() async -> [String: [JSONValue]] {
+        var rows: [String: [JSONValue]] = [:]
+        for (name, store) in zip(Self.names, stores) { rows[name] = await store.rows() }
+        return rows
+    }
+
+    private func step() async {
+        clock.advance(milliseconds: random.next(below: 20))
+        let link = Self.links[random.next(below: Self.links.count)]
+        switch random.next(below: 100) {
+        case 0..<12: await write()
+        case 12..<40: await deliverLegacyPush()
+        case 40..<90: await send(on: link, retriesParked: random.next(below: 10) == 0)
+        case 90..<96: await fetch(on: link)
+        default:
+            guard hasFaults else { return }
+            faults[link] = random.next(below: 3) == 0 ? Fault.allCases.randomElement(using: &random) : nil
+            trace?("\(name(link)) is \(faults[link].map { "\($0)" } ?? "open")")
+        }
+    }
+
+    /// Lets other events overtake a request or its response.
+    private func delay() async {
+        guard !isSettling, nesting < Self.nestingMax else { return }
+        nesting += 1
+        for _ in 0..<random.next(below: 4) { await step() }
+        nesting -= 1
+    }
+
+    // MARK: Clients
+
+    private func write() async {
+        guard !stories.isEmpty else { return }
+        let place = random.next(below: stories.count)
+        guard var write = stories[place].next(using: &random) else {
+            stories.remove(at: place)
+            return
+        }
+        // A v0.6.3 node answers when all peers have the previous write, or at its deadline.
+        let isWaitedOut = random.next(below: 8) > 0
+        while isWaitedOut,
+            let push = pushes.firstIndex(where: { writes[$0.write].row.namespace == write.row.namespace })
+        {
+            await deliverLegacyPush(at: push)
+        }
+        for push in pushes where writes[push.write].row.namespace == write.row.namespace {
+            writes[push.write].outcome = .committed
+        }
+        let from = Self.names.firstIndex(of: write.store) ?? 0
+        let store = stores[from]
+        await write.perform { method, target, body in
+            let response = await store.json(method, target, body)
+            return (response.status < 300 ? .replicated : .refused, response.json)
+        }
+        trace?("CLIENT \(write.store) \(write.kind) \(write.row) \(write.outcome)")
+        stories[place].record(write)
+        writes.append(write)
+        guard case .legacy = store, write.outcome == .replicated, let body = await legacyPush(for: write, by: from)
+        else { return }
+        let deadline = clock.now() + 2_000_000_000
+        pushes += Self.links.filter { $0.from == from }.map {
+            Push(link: $0, body: body, write: writes.count - 1, deadline: deadline)
+        }
+    }
+
+    // MARK: What v0.6.3 sends and fetches
+
+    private func legacyPush(for write: TitleWrite, by place: Int) async -> JSONValue? {
+        var body = JSONObject([("sender_agent_id", .string("host:\(Self.names[place])")), ("memories", [])])
+        switch write.kind {
+        case .delete: body["deletions"] = [.string(write.row.id)]
+        case .archive: body["archives"] = [.string(write.row.id)]
+        case .restore: body["restores"] = [.string(write.row.id)]
+        case .store, .edit, .rename:
+            let response = await stores[place].json("GET", "/api/v1/memories/\(write.row.id)")
+            guard var row = response.json["memory"]?.objectValue else { return nil }
+            // A store is pushed as it was requested, also where it was merged into an older row.
+            if write.kind == .store { row["created_at"] = row["updated_at"] }
+            body["memories"] = [.object(row)]
+        case .import, .export, .move: return nil
+        }
+        return .object(body)
+    }
+
+    private func deliverLegacyPush(at place: Int? = nil) async {
+        guard !pushes.isEmpty else { return }
+        let push = pushes.remove(at: place ?? random.next(below: pushes.count))
+        let fault = faults[push.link]
+        if fault != nil || clock.now() > push.deadline { writes[push.write].outcome = .committed }
+        guard fault == nil || fault == .losesResponses else { return }
+        trace?("\(name(push.link)) \(Self.summary(push.body))")
+        _ = await stores[push.link.to].json("POST", "/api/v1/sync/push", push.body)
+    }
+
+    private func fetchAsLegacy(on link: Link) async {
+        guard faults[link] != .cut else { return }
+        let rows = await stores[link.to].rows(since: watermarks[link] ?? "")
+        await delay()
+        guard let last = rows.last?["updated_at"]?.stringValue else { return }
+        watermarks[link] = last
+        // Fetched rows are merged like pushed ones.
+        let body: JSONValue = ["sender_agent_id": "catch-up", "memories": .array(rows)]
+        trace?("\(name(link)) FETCHED \(Self.summary(body))")
+        _ = await stores[link.from].json("POST", "/api/v1/sync/push", body)
+    }
+
+    // MARK: What Mneme sends and fetches
+
+    private func fetch(on link: Link) async {
+        guard fetching.insert(link).inserted else { return }
+        defer { fetching.remove(link) }
+        guard let peer = context(link) else { return await fetchAsLegacy(on: link) }
+        // A failed pass is repeated by the next one.
+        _ = try? await PeerCatchUp(peer).pass(fromBeginning: true)
+    }
+
+    /// One step of a leader's sender: a page of changes, or the changes that the peer refused earlier.
+    private func send(on link: Link, retriesParked: Bool) async {
+        guard case .mneme(let service, _) = stores[link.from], let peer = context(link), sending.insert(link).inserted
+        else { return }
+        defer { sending.remove(link) }
+        var sender = senders[link] ?? PeerSender(peer)
+        defer { senders[link] = sender }
+        let (address, limit) = (address(link), isSettling ? 500 : [2, 500][random.next(below: 2)])
+        do {
+            let (changes, items) = try await service.read { (reader) throws(StoreError) in
+                let acked = try reader.peers().first { $0.address == address }?.acked ?? 0
+                let changes = try reader.changes(after: acked, limit: limit).changes
+                return (changes, try reader.pushItems(changes, for: address))
+            }
+            if !changes.isEmpty || sender.postponedWait == 0 {
+                let parked = try await sender.send(items)
+                try await note(.init(address: address, acked: changes.last?.number, parked: parked), on: link)
+            }
+            guard retriesParked else { return }
+            let (refused, retries) = try await service.read { (reader) throws(StoreError) in
+                let changes = try reader.parkedChanges(of: address, limit: 200)
+                return (changes.map(\.number), try reader.pushItems(retrying: changes, for: address))
+            }
+            guard !refused.isEmpty else { return }
+            let parked = try await sender.send(retries)
+            let taken = refused.filter { number in !parked.contains { $0.change == number } }
+            try await note(.init(address: address, parked: parked, unparked: taken), on: link)
+        } catch {
+            trace?("\(name(link)) failed: \(error)")
+        }
+    }
+
+    private func note(_ note: NotePeersCommand.Note, on link: Link) async throws {
+        guard case .mneme(let service, _) = stores[link.from] else { return }
+        let now = clock.now()
+        let command = NotePeersCommand(notes: [note], at: Timestamp.text(nanoseconds: now))
+        _ = try await service.submit(
+            CommandEnvelope(timeNanoseconds: now, command: .notePeers(command)), timeoutMilliseconds: 0)
+    }
+
+    private func context(_ link: Link) -> PeerContext? {
+        guard case .mneme(let service, _) = stores[link.from] else { return nil }
+        let name = Self.names[link.from]
+        let client = PeerClient(quorumTimeoutMilliseconds: 0) { [weak self] request async throws(ExchangeError) in
+            guard let response = await self?.carry(request, on: link) else { throw .closed(afterSending: true) }
+            return response
+        }
+        return PeerContext(
+            address: address(link), client: client, sender: "host:\(name)", service: service, storeID: { name },
+            nowNanoseconds: clock.now)
+    }
+
+    /// - Returns: nil if the request or its response is lost.
+    private func carry(_ request: PeerRequest, on link: Link) async -> HTTPResponse? {
+        await delay()
+        let fault = faults[link]
+        guard fault != .cut else { return nil }
+        var response = (status: 413, body: [UInt8]())
+        if fault != .rejectsPushes || request.method != "POST" {
+            response = await stores[link.to].respond(request.method, request.target, body: request.body)
+        }
+        // The trace shows whatever can be read.
+        if let trace, let body = try? JSONValue.parse(request.method == "POST" ? request.body : response.body) {
+            trace("\(name(link)) \(request.method) \(response.status) \(Self.summary(body))")
+        }
+        await delay()
+        guard fault != .losesResponses else { return nil }
+        var head = "HTTP/1.1 \(response.status) -\r\n"
+        if case .mneme = stores[link.to] { head += "x-mneme-applied-index: 1\r\n" }
+        return HTTPResponse(
+            status: response.status, head: ByteBuffer(string: head + "\r\n"), body: ByteBuffer(bytes: response.body))
+    }
+
+    private func address(_ link: Link) -> String { "http://\(Self.names[link.to])" }
+    private func name(_ link: Link) -> String { "\(Self.names[link.from]) -> \(Self.names[link.to])" }
+
+    private static func summary(_ body: JSONValue) -> String {
+        var parts = (body["memories"]?.arrayValue ?? []).map { row in
+            "[\(TitleRow(row)) @\(row["updated_at"]?.stringValue?.dropFirst(17).dropLast(6) ?? "")]"
+        }
+        for list in ["deletions", "archives", "restores"] {
+            parts += (body[list]?.arrayValue ?? []).map { "[\(list) \($0.stringValue?.prefix(8) ?? "")]" }
+        }
+        return (body["dry_run"] == true ? "dry run " : "") + parts.joined(separator: " ")
+    }
+}

@@ -1,0 +1,59 @@
+/// The stores of a simulated mesh: Mneme's real store behind its real API, and the model of v0.6.3.
+import API
+import FormerPeer
+import Fuzzers
+import HTTP
+import JSON
+import Operations
+import RaftCore
+import Synchronization
+
+/// Virtual time. Every reading is later than the one before, as on a clock with nanoseconds.
+final class MeshClock: Sendable {
+    private let nanoseconds = Atomic<Int64>(1_767_323_045_000_000_000)
+
+    func now() -> Int64 { nanoseconds.wrappingAdd(1_000, ordering: .relaxed).newValue }
+    func advance(milliseconds: Int) { nanoseconds.wrappingAdd(Int64(milliseconds) * 1_000_000, ordering: .relaxed) }
+}
+
+enum SimulatedStore: Sendable {
+    case mneme(FuzzStore, MemoryAPI)
+    case legacy(FormerPeer)
+
+    static func mneme(name: String, level: UInt16, seed: UInt64, clock: MeshClock) throws -> SimulatedStore {
+        let service = try FuzzStore(featureLevel: level)
+        let random = Mutex(SplitMix64(seed: seed))
+        let operations = MemoryOperations(
+            service: service,
+            options: OperationOptions(clockNanoseconds: clock.now, random: { random.withLock { $0.next() } }),
+            peers: PeerFacts(quorumWrites: 1, health: PeerHealth(), storeID: { name }))
+        return .mneme(service, MemoryAPI(operations))
+    }
+
+    func respond(_ method: String, _ target: String, body: [UInt8] = []) async -> (status: Int, body: [UInt8]) {
+        switch self {
+        case .legacy(let peer):
+            let reply = await peer.handle(method, target, body: body)
+            return (reply?.status ?? 500, reply?.body ?? [])
+        case .mneme(_, let api):
+            let parts = target.split(separator: "?", maxSplits: 1).map(String.init)
+            let request = APIRequest(
+                method: method, path: parts[0], rawQuery: parts.dropFirst().first,
+                headers: APIHeaders([("content-type", "application/json")]), body: body)
+            let response = await api.respond(to: request)
+            return (response.status, response.body)
+        }
+    }
+
+    func json(_ method: String, _ target: String, _ body: JSONValue? = nil) async -> (status: Int, json: JSONValue) {
+        let response = await respond(method, target, body: body?.encoded() ?? [])
+        // Some errors are plain text, and their status says enough.
+        return (response.status, (try? JSONValue.parse(response.body)) ?? .null)
+    }
+
+    /// - Parameter since: empty for all live rows.
+    func rows(since: String = "") async -> [JSONValue] {
+        let escaped = since.map { $0 == "+" ? "%2B" : String($0) }.joined()
+        return await json("GET", "/api/v1/sync/since?limit=10000&since=\(escaped)").json["memories"]?.arrayValue ?? []
+    }
+}

@@ -1,0 +1,34 @@
+/// `mneme-mesh-sim`: federated stores on virtual time, one seed per run.
+///
+/// It is not a subcommand of `mneme-sim`, because it needs the HTTP API and would triple the time to build that.
+import ArgumentParser
+import MeshSimulator
+import StateMachine
+
+@main
+struct MeshSimCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "mneme-mesh-sim",
+        abstract: "Reuse titles across Mneme stores and v0.6.3 nodes, with faults, and check that no memory is lost.")
+
+    @Option(help: "The first seed.")
+    var seed: UInt64 = 1
+    @Option(help: "The number of seeds.")
+    var count: UInt64 = 1
+    @Option(help: "Feature level of the Mneme stores. Below 8 their merge rules lose memories.")
+    var level = FeatureLevel.max
+    @Flag(help: "Print every request.")
+    var trace = false
+
+    func run() async throws {
+        var failed: [UInt64] = []
+        for seed in seed..<(seed + count) {
+            let run = try MeshRun(seed: seed, level: level, trace: trace ? { @Sendable in print($0) } : nil)
+            guard let violation = try await run.perform().violations.first else { continue }
+            print("seed \(seed): \(violation.text)")
+            failed.append(seed)
+        }
+        print("\(failed.count) of \(count) seeds failed\(failed.isEmpty ? "" : ": \(failed)")")
+        if !failed.isEmpty { throw ExitCode(129) }
+    }
+}
