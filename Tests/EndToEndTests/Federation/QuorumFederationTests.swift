@@ -186,12 +186,12 @@ import Testing
 
     @Test func `a peer that answers after the deadline still gets every write`() async throws {
         try await Self.withPeer { client, peer in
+            let id = try await client.remember("deleted")
             peer.inject(PeerFault(.slowAnswer(.milliseconds(1_400))))
-            for title in ["a", "b", "c"] {
-                #expect(
-                    try await client.ask("POST", "/memories", ["title": .string(title), "content": "c"]).status == 503)
-            }
-            try await eventually("the peer has all", within: .seconds(15)) { peer.memories.count == 3 }
+            // The deletion is a push of its own, and the memory follows only when that one has been answered.
+            #expect(try await client.ask("DELETE", "/memories/\(id)").status == 503)
+            #expect(try await client.ask("POST", "/memories", ["title": "last", "content": "c"]).status == 503)
+            try await eventually("the peer has all", within: .seconds(15)) { peer.memories.map(\.title) == ["last"] }
         }
     }
 

@@ -13,7 +13,7 @@ public enum TitleJudge {
     /// The input is `TitleWrite.json`. The output has the memory's id and the `TitleWrite.Outcome`.
     public static let writeFunction = "title-write"
     /// The input is the name of a store, and the output its live memories.
-    public static let listFunction = "title-list"
+    public static let listFunction = "final"
 
     public static func judge(_ calls: [Call]) -> Judgement {
         var stores: [String: [TitleRow]] = [:]
