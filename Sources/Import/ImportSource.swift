@@ -19,7 +19,8 @@ public protocol ImportSource {
 public enum ImportTable: String, Sendable, CaseIterable {
     /// Signers come first, because a signature is checked when its row arrives.
     case signers
-    case memories, links, aliases, archived, pending, subscriptions
+    /// Aliases follow the archive, because their entity may be there.
+    case memories, links, archived, aliases, pending, subscriptions
     case setLives = "set_lives"
     case archivedLinks = "archived_links"
     case linkHistory = "link_history"

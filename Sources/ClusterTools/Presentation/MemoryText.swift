@@ -33,8 +33,11 @@ public struct MemoryText: Sendable {
         }
         let score = Console.fixed(memory.score ?? 0, decimals: 2)
         let content = memory.snippet ?? String(memory.content.prefix(MemoryText.recallContentCharactersMax))
+        // Scripts get the lines of the content. They are indented, so that none can pass for another hit.
+        let lines = content.escapedBlock.split(separator: "\n", omittingEmptySubsequences: false)
+        let excerpt = usesColor ? content.escapedLine : lines.joined(separator: "\n  ")
         return "[\(tier)/\(color(MemoryText.shortID(memory.id), code: 2))] \(color(memory.title, code: 1)) "
-            + "\(bar(memory.priority)) score=\(score) (\(facts))\n  \(content.escapedLine)"
+            + "\(bar(memory.priority)) score=\(score) (\(facts))\n  \(excerpt)"
     }
 
     package static let tierColors = ["short": 91, "mid": 93, "long": 92]

@@ -38,6 +38,8 @@ public struct RPCMessage: Sendable {
     public let method: String
     public let parameters: JSONValue
     let rpcVersion: String
+    /// Whether `arguments` or `dry_run` stands beside `params`, where it has no effect.
+    let hasMisplacedArguments: Bool
 
     /// - Throws: a parse error also for JSON that is no request, as in v0.6.3.
     public init(parsing bytes: [UInt8]) throws(RPCError) {
@@ -56,6 +58,7 @@ public struct RPCMessage: Sendable {
         id = document["id"].flatMap { $0.isNull ? nil : $0 }
         self.method = method
         parameters = document["params"] ?? .null
+        hasMisplacedArguments = document["arguments"] != nil || document.asksForDryRun
         rpcVersion = version
     }
 
@@ -63,7 +66,7 @@ public struct RPCMessage: Sendable {
     func arguments() throws(RPCError) -> JSONObject {
         guard let value = parameters["arguments"], !value.isNull else { return JSONObject() }
         guard let object = value.objectValue else {
-            let hint = value.stringValue == nil ? "" : ", not a string that contains JSON"
+            let hint = value.stringValue == nil ? "" : ", not a string"
             throw RPCError(.invalidParameters, "arguments must be an object\(hint); nothing was done")
         }
         return object

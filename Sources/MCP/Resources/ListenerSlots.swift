@@ -34,7 +34,7 @@ final class ListenerSlots: Sendable {
         }
         guard isTaken else {
             throw CallFailure(
-                "a node has at most \(Self.limit.capacity) listeners, and this agent has reached its share of them",
+                "a node has at most \(Self.limit.capacity) listeners, and no more of them are free for this agent",
                 outcome: .unavailable)
         }
         return Slot(self, agent: agent)

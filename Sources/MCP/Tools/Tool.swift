@@ -79,7 +79,11 @@ struct Tool: Sendable {
     /// The arguments of a call. A sweep without arguments removes everything, so it also refuses a call whose arguments
     /// may have been lost on the way: null, or a member of `params` that the protocol does not define.
     func arguments(of request: RPCMessage) throws(RPCError) -> JSONObject {
-        let isMisplacedDryRun = effect != .reads && request.parameters.asksForDryRun
+        if effect != .reads, request.hasMisplacedArguments {
+            throw RPCError(.invalidParameters, "arguments belong in params; nothing was done")
+        }
+        let places = [request.parameters, request.parameters["_meta"] ?? .null]
+        let isMisplacedDryRun = effect != .reads && places.contains(where: \.asksForDryRun)
         if isMisplacedDryRun { throw RPCError(.invalidParameters, "dry_run belongs in arguments; nothing was done") }
         for member in request.parameters.objectValue?.members ?? [] where effect == .sweeps {
             if member.key == "arguments", member.value.isNull {

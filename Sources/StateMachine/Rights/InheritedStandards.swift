@@ -1,6 +1,6 @@
 /// Standards apply to everyone who works under them, so a key sees those that its own namespaces inherit, even where it
-/// may not read. A parent grants this only if it was named by a caller who could read it: one that was derived from a
-/// dash in the name may belong to another team.
+/// may not read. A parent grants this only if one of its administrators named it: one that was derived from a dash in
+/// the name, or came with an import, may belong to another team.
 extension StoreReader {
     /// Those of the namespaces whose standard the key may see.
     public func withVisibleStandard(_ names: [String]) throws(StoreError) -> [String] {
@@ -48,9 +48,9 @@ extension ApplyContext {
         return readable.contains(parent) || parent.hasSameBytes(as: StandardRow.everyNamespace)
     }
 
-    /// A key may repeat the parent that a wider key has named, so that a script can run again.
+    /// A key may repeat the parent that the namespace has, so that a script can run again.
     func objection(toParent parent: String, of namespace: String) throws(StoreError) -> String? {
-        guard !mayInherit(from: parent), try !has(.namedParents, key: [.text(namespace), .text(parent)]) else {
+        guard !mayInherit(from: parent), try !(standard(of: namespace)?.parent).hasSameBytes(as: parent) else {
             return nil
         }
         return admission.permit?.objection(to: .read, in: parent)
@@ -63,9 +63,4 @@ extension ApplyContext {
         if let old { try remove(.namedParents, key: [.text(namespace), .text(old)]) }
         if let parent { try insert(.namedParents, [.text(namespace), .text(parent)]) }
     }
-}
-
-extension ImportedStandard {
-    /// An export does not say how a parent was chosen, so one that the name implies counts as derived.
-    var namedParent: String? { parent.flatMap { namespace.utf8.starts(with: ($0 + "-").utf8) ? nil : $0 } }
 }

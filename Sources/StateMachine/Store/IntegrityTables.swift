@@ -8,7 +8,7 @@ extension Table {
     static let versionOwners = Table(42, "version_owners", key: ["fingerprint"], ["id", "is_first_hand", "number"])
     /// The namespaces that a short id has left. In these it is never taken for the prefix of another id.
     static let formerIDNamespaces = Table(46, "former_id_namespaces", key: ["id", "namespace"], [])
-    /// The parent of a standard, if a caller who could read it has named it.
+    /// The parent of a standard, if an administrator of the parent has named it.
     static let namedParents = Table(47, "named_parents", key: ["namespace", "parent"], [])
 
     static let ofIntegrity = [presenceTimes, titleClaims, versionOwners, formerIDNamespaces, namedParents]

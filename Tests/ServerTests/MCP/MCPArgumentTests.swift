@@ -40,6 +40,12 @@ struct MCPArgumentTests {
         await expectInvalid("tools/call", ["name": "memory_archive_purge", "arguments": .null])
         await expectInvalid("tools/call", call.adding("args", ["dry_run": true]))
         await expectInvalid("tools/call", call.adding("namespace", "old"))
+        await expectInvalid("tools/call", call.adding("_meta", ["dry_run": true]))
+        let outside: JSONValue = [
+            "jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": call, "arguments": ["dry_run": true],
+        ]
+        let response = await contract.send("POST", "/mcp", json: outside.text)
+        expectSame(response.json["error"]?["code"]?.integerValue, -32_602)
         await expectInvalid("tools/call", ["name": "memory_delete", "arguments": ["id": "a"], "dry_run": true])
     }
 

@@ -138,6 +138,23 @@ struct TwoTeamsTests {
         expectSame(await inherited("blue-r", by: "reader")["chain"], ["*", "blue", "blue-r"])
     }
 
+    @Test func `neither an import nor a key that only read a parent opens its standard to later keys`() async throws {
+        await node.grant("reader", "admin:green read:blue")
+        await node.grant("green", "admin:green")
+        await setStandard(of: "blue")
+        let body = "{'namespace':'green','parent':'blue'}"
+        for agent in ["reader", "green"] { await node.expect(201, "POST namespaces", body, by: agent) }
+        let path = "GET namespaces/green/standard?inherit=true"
+        expectSame(await node.expect(200, path, by: "green")["chain"], ["*", "green"])
+
+        let other = try await KeyedNode.withTeams()
+        await other.grant("green", "admin:green")
+        await other.expect(200, "POST import", node.expect(200, "GET export", by: "root").text, by: "root")
+        expectSame(await other.expect(200, path, by: "green")["chain"], ["*", "green"])
+        await other.expect(201, "POST namespaces", body, by: "root")
+        expectSame(await other.expect(200, path, by: "green")["chain"], ["*", "blue", "green"])
+    }
+
     @Test(arguments: ["", ",'parent':'blue'"])
     func `a parent that a key got below level 8 shows it nothing`(parent: String) async throws {
         let old = try await KeyedNode.withTeams(featureLevel: 7)

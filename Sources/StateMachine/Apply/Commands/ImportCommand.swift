@@ -91,7 +91,6 @@ extension ApplyContext {
                 continue
             }
             try bindStandard(row.namespace, to: standard, parent: row.parent, at: row.updatedAt)
-            try recordNamedParent(row.namedParent, of: row.namespace)
         }
     }
 

@@ -103,7 +103,10 @@ extension ApplyContext {
             try removeIfPresent(.stewards, key: [.text(command.namespace)])
             if let caller { try insert(.stewards, [.text(command.namespace), .text(caller)]) }
         }
-        if let named = sent.parent { try recordNamedParent(named, of: command.namespace) }
+        // The record outlives the key, so the right to read the parent is not enough.
+        if let named = sent.parent, admission.permit?.may(.admin, in: named) ?? true {
+            try recordNamedParent(named, of: command.namespace)
+        }
         return .standardSet(id: memory.id, parent: parent)
     }
 
