@@ -101,7 +101,7 @@ import Testing
             try await machine.restart(clock: 9 * Self.day)
             try await machine.store("plan")
             #expect(try await machine.archived() == ["plan"])
-            #expect(try await machine.collect()["error"]?.stringValue?.contains("trusts its clock again") == true)
+            #expect(try await machine.collect()["deferred"]?.stringValue?.contains("trusts its clock again") == true)
             try await machine.restart(clock: 9 * Self.day + 660)
             try await Storage.until("the node collects") { try await machine.archived().contains("old") }
         }
@@ -110,15 +110,28 @@ import Testing
     @Test func `one run with a clock that is ahead heals across short runs`() async throws {
         try await withMachine { machine in
             try await machine.restart(clock: 3 * Self.day)
-            try await machine.waitForAgreement()
+            #expect(try await machine.collect()["expired_deleted"] == 1)
             try await machine.restart(clock: 0)
             let tomorrow = JSONValue.string(Date(timeIntervalSinceNow: 86_400).ISO8601Format())
             let refusal = try await machine.store("new", expiresAt: tomorrow)["error"]?.stringValue ?? ""
             #expect(refusal.hasPrefix("expires_at is in the past") && refusal.contains("clock"), "\(refusal)")
-            #expect(try await machine.collect()["error"] != nil)
+            #expect(try await machine.collect()["deferred"] != nil)
             try await machine.restart(clock: 660)
-            #expect(try await machine.listed() == ["old"])
+            try await Storage.until("the memory is back") { try await machine.listed() == ["old"] }
+            #expect(try await machine.archived().isEmpty)
             #expect(try await machine.store("new", expiresAt: tomorrow)["id"] != nil)
+        }
+    }
+
+    @Test func `a key that is created after a jump of the clock gets its whole TTL`() async throws {
+        try await withMachine { machine in
+            machine.setClock(9 * Self.hour)
+            let request: JSONValue = [
+                "agent_id": "ada", "grants": [["may": ["admin"], "in": "**"]], "ttl_secs": 3_600,
+            ]
+            let key = try await machine.send("POST", "/cluster/v1/keys", request)
+            let halfAnHourAhead = Date(timeIntervalSinceNow: 9.5 * 3_600).ISO8601Format()
+            #expect(key["expires_at"]?.stringValue ?? "" > halfAnHourAhead, "\(key.text)")
         }
     }
 

@@ -58,7 +58,7 @@ extension MemoryOperations {
             input.lifeSeconds = max(1, Timestamp.difference(old.endNanoseconds, old.createdNanoseconds) / 1_000_000_000)
         }
         let made = try newKey(like: old, input, caller)
-        let end = graceSeconds == 0 ? nil : Timestamp.adding(seconds: graceSeconds, to: made.key.createdNanoseconds)
+        let end = graceSeconds == 0 ? nil : Timestamp.adding(seconds: graceSeconds, to: ttlStart(of: made.key))
         return try await submit(.rotate(old.id, to: made.key, oldEndNanoseconds: end), making: made, caller)
     }
 
@@ -137,9 +137,17 @@ extension MemoryOperations {
             guard (1...Self.keySecondsMax).contains(seconds) else {
                 throw .invalid("ttl_secs must be 1 to \(Self.keySecondsMax)")
             }
-            made.key.endNanoseconds = Timestamp.adding(seconds: seconds, to: made.key.createdNanoseconds)
+            made.key.endNanoseconds = Timestamp.adding(seconds: seconds, to: ttlStart(of: made.key))
         }
         return made
+    }
+
+    /// While a jump of the clock is unresolved, a TTL counted from the earlier time could lock the key's owner out.
+    private func ttlStart(of key: AccessKey) -> Int64 {
+        guard let clock = options.clockSynchronization, clock.disagreement() != nil else {
+            return key.createdNanoseconds
+        }
+        return clock.ttlStartNanoseconds()
     }
 
     private func submit(

@@ -83,13 +83,6 @@ final class ClusterClock: Clock {
         state.withLock { $0.hasJumped } ? max(base.wallNanoseconds(), wallNanoseconds()) : wallNanoseconds()
     }
 
-    /// The time that was agreed on before this process began, once it is a probation old. A clock that is wrong for one
-    /// short run cannot move it.
-    var settledNanoseconds: Int64? {
-        guard let agreed = previous?.agreed else { return nil }
-        return wallNanoseconds().subtractingSaturated(agreed) >= ClockProbation.nanoseconds ? agreed : nil
-    }
-
     /// How far the own clock is from the cluster's; 0 while nothing was agreed on.
     var errorNanoseconds: Int64 { base.wallNanoseconds().subtractingSaturated(wallNanoseconds()) }
 

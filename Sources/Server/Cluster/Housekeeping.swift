@@ -63,10 +63,9 @@ struct Housekeeping: Sendable {
     /// - Parameter isFirst: the clock may have been wrong since the start, so it only decides what can be undone.
     private func pass(isFirst: Bool) async {
         let now = clock.wallNanoseconds()
-        let permanent = isFirst ? clock.settledNanoseconds : now
         do throws(ServiceError) {
-            if let time = options.archivesOnCollect ? now : permanent { try await collect(at: time) }
-            if let permanent { try await purge(at: permanent) }
+            if options.archivesOnCollect || !isFirst { try await collect(at: now) }
+            if !isFirst { try await purge(at: now) }
         } catch {
             // Whoever leads next tries again; nothing depends on when it happens.
             logger.notice("housekeeping was put off: \(error)")

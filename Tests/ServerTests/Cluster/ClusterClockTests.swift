@@ -193,13 +193,4 @@ import Testing
         Self.compare(clock, start, round: 8)
         #expect(clock.ttlStartNanoseconds() == start)
     }
-
-    @Test func `the time of an earlier run is settled after ten minutes`() {
-        let base = TurnedClock()
-        let last = base.wallNanoseconds() - 60 * Self.second
-        let clock = ClusterClock(base: base, last: last)
-        #expect(clock.settledNanoseconds == nil)
-        base.pass(seconds: 540)
-        #expect(clock.settledNanoseconds == last)
-    }
 }

@@ -39,8 +39,29 @@ extension ApplyContext {
             logTime = agreedTime.nanoseconds
             // Until now any clock moved the store's time, so nothing is known of anybody's age.
             try restampOutcomes(from: isFirst ? .min : earlier)
+            if meta.hasIntegrityRules, Timestamp.difference(earlier, logTime) > AgreedTime.aheadNanosecondsMax {
+                try reinstateUnexpired()
+            }
         }
         try keepAgreedTime()
         return .counted(1)
+    }
+
+    /// The agreed time has gone back, so it was wrong. Memories that were collected by it and have not expired are live
+    /// again, unless their id or title has been used since.
+    private func reinstateUnexpired() throws(StoreError) {
+        let now = Timestamp.text(nanoseconds: logTime)
+        let ids = try rows(
+            "SELECT id FROM archive WHERE archived_at > ?1 AND expires_at > ?1 AND archive_reason = ?2 ORDER BY id",
+            [.text(now), .text(ArchiveEnd.expiredReason)]
+        ) { $0.text(0) }
+        for id in ids {
+            guard let archived = try archivedRow(id)?.memory, try memory(id: id) == nil, try !isBuried(id),
+                try memory(alike: archived.namespace, archived.title) == nil
+            else { continue }
+            try insert(archived.versioned(index))
+            try remove(.archive, key: [.text(id)])
+            try restoreLinks(of: id, at: now)
+        }
     }
 }
