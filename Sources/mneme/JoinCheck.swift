@@ -20,14 +20,16 @@ struct JoinCheck {
     let directory: ExistingDirectory
     private let path: String
     private let founding: Founding
+    private let apiKey: String?
     private let logger: Logger
     /// The endpoints that have not answered yet.
     private var pending: [Endpoint]
 
-    init(path: String, founding: Founding, endpoints: [Endpoint], logger: Logger) {
+    init(path: String, founding: Founding, endpoints: [Endpoint], apiKey: String?, logger: Logger) {
         directory = ExistingDirectory(path: path, founding: founding)
         self.path = path
         self.founding = founding
+        self.apiKey = apiKey
         self.logger = logger
         pending = endpoints
     }
@@ -36,7 +38,9 @@ struct JoinCheck {
     mutating func findOtherCluster() async -> OtherCluster? {
         let asked = pending
         let responses = await withTaskGroup(of: (Endpoint, Result<ClusterMembers, ClientError>).self) { group in
-            for endpoint in asked { group.addTask { (endpoint, await Self.members(at: endpoint)) } }
+            for endpoint in asked {
+                group.addTask { [apiKey] in (endpoint, await Self.members(at: endpoint, apiKey: apiKey)) }
+            }
             var responses: [(Endpoint, Result<ClusterMembers, ClientError>)] = []
             for await response in group { responses.append(response) }
             return responses
@@ -73,10 +77,18 @@ struct JoinCheck {
     }
 
     func refusal(_ other: OtherCluster) -> String {
-        "--join \(other.endpoint) leads to another cluster, '\(other.name)': --data-dir \(path) belongs to node "
-            + "\(founding.nodeID) of a cluster named '\(founding.clusterName)'. To join that other cluster, move the "
-            + "directory away and start with an empty one. If that cluster was restored from this one, never run this "
-            + "directory again, or two clusters would acknowledge writes. If the address is wrong, correct or drop --join"
+        let problem =
+            "--join \(other.endpoint) leads to another cluster, '\(other.name)': --data-dir \(path) belongs to node "
+            + "\(founding.nodeID) of a cluster named '\(founding.clusterName)'. "
+        if ExistingDirectory.isRestored(clusterName: founding.clusterName),
+            !ExistingDirectory.isRestored(clusterName: other.name)
+        {
+            return problem + "This directory was restored. If that is the cluster it was restored from, stop its nodes "
+                + "for good, or two clusters would acknowledge writes. Then start this node without --join"
+        }
+        return problem + "To join that other cluster, move the directory away and start with an empty one. If that "
+            + "cluster was restored from this one, never run this directory again, or two clusters would acknowledge "
+            + "writes. If the address is wrong, correct or drop --join"
     }
 
     private func isOther(_ cluster: ClusterMembers) -> Bool {
@@ -88,9 +100,10 @@ struct JoinCheck {
         return traces.doubt(about: cluster) != nil
     }
 
-    private static func members(at endpoint: Endpoint) async -> Result<ClusterMembers, ClientError> {
-        let options = ClientOptions(
-            attemptTimeoutMilliseconds: timeoutMilliseconds, callTimeoutMilliseconds: timeoutMilliseconds)
+    private static func members(at endpoint: Endpoint, apiKey: String?) async -> Result<ClusterMembers, ClientError> {
+        var options = ClientOptions(apiKey: apiKey)
+        options.attemptTimeoutMilliseconds = timeoutMilliseconds
+        options.callTimeoutMilliseconds = timeoutMilliseconds
         do throws(ClientError) {
             return .success(try await MemoryClient(endpoints: [endpoint], options: options).members())
         } catch {

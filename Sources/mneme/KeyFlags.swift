@@ -21,7 +21,7 @@ struct KeyFlags: ParsableArguments {
         try DoorOptions(sharedKey: sharedKey(), requiresKeys: requireKeys, syncFrom: syncFrom.flatMap(\.commaParts))
     }
 
-    private func sharedKey() throws -> String? {
+    func sharedKey() throws -> String? {
         if let apiKeyFile { return try Self.checked(KeyFile.text(apiKeyFile), in: "--api-key-file \(apiKeyFile)") }
         let former = FormerSettings(
             ProcessInfo.processInfo.environment, isCalledByFormerName: Mneme.isCalledByFormerName)

@@ -197,7 +197,9 @@ struct ServeCommand: AsyncParsableCommand {
         guard let join else { return nil }
         do {
             let endpoints = try joinEndpoints(flags, join)
-            return JoinCheck(path: dataDirectory, founding: founding, endpoints: endpoints, logger: logger)
+            return JoinCheck(
+                path: dataDirectory, founding: founding, endpoints: endpoints,
+                apiKey: try ClientOptions.environmentKey ?? keys.sharedKey(), logger: logger)
         } catch {
             logger.warning("cannot check which cluster --join leads to: \(error)")
             return nil

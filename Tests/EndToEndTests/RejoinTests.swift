@@ -58,6 +58,21 @@ import Testing
         }
     }
 
+    @Test func `the check of --join uses the node's shared key, and advises a restored node to stay`() async throws {
+        try await Yard.run { yard in
+            try "a-shared-key-for-both-clusters".write(toFile: yard.path + "/key", atomically: true, encoding: .utf8)
+            let original = try yard.serve(1, "--raft-port \(yard.raftPort(1))")
+            try await waitForIdentity(1...1, yard)
+            await stop([original])
+            let restore = try yard.mneme("restore --from n1 --data-dir n0 --segment-bytes 9437184")
+            await expectEnd(restore, code: 0, saying: "1 memories")
+            let former = try yard.serve(1, "--api-key-file key")
+            try await yard.until("a start") { former.text.contains("ready") }
+            let restored = try yard.serve(0, "--api-key-file key --join \(yard.http(1))")
+            await expectEnd(restored, code: 78, saying: "start this node without --join")
+        }
+    }
+
     @Test func `clusters of one name are distinguished, and a restart with its own --join goes on`() async throws {
         try await Yard.run { yard in
             let clusters = try (0...1).map { try yard.serve($0, "--raft-port \(yard.raftPort($0))") }
