@@ -17,6 +17,7 @@ package struct PeerCatchUp: Sendable {
     private static let proposalBytesMax = 1 << 20
     /// How far it has been read is noted in steps, so that the log does not grow by every look.
     private static let noteNanoseconds: Int64 = 60 * 1_000_000_000
+    /// Added to the timeout of each request, since a page can be large.
     private static let pageMilliseconds: Int64 = 30_000
 
     private let peer: PeerContext

@@ -10,7 +10,7 @@ package struct PeerRequest: Sendable {
     package var body: [UInt8] = []
     /// The `Idempotency-Key` of v0.6.3, which names the item in any script.
     var key: String?
-    var timeoutMilliseconds: Int64
+    var timeoutMilliseconds: Int64 = 0
 }
 
 package final class PeerClient: Sendable {
@@ -22,6 +22,9 @@ package final class PeerClient: Sendable {
         case legacy
         /// Earlier builds, and stores without peers, have no id.
         case mneme(storeID: String?)
+
+        /// The id by which the peer's own changes can be recognized here.
+        var storeID: String? { if case .mneme(let storeID) = self { storeID } else { nil } }
     }
 
     /// A request that timed out is sent again, so a limit that stays too short would never let a slow peer finish. The
@@ -46,7 +49,7 @@ package final class PeerClient: Sendable {
     func push(_ body: [UInt8], key: String?, itemsCount: Int) async throws(ExchangeError) -> HTTPResponse {
         let extra = Int64(itemsCount) * Self.itemMilliseconds
         let response = try await send(
-            PeerRequest(method: "POST", target: "/api/v1/sync/push", body: body, key: key, timeoutMilliseconds: extra))
+            PeerRequest(method: "POST", target: "/api/v1/sync/push", body: body, key: key), extraMilliseconds: extra)
         if response.status == 200, case .mneme = kind {
             // Another store can take over the address.
             let storeID = response.json?["store_id"]?.stringValue
@@ -61,7 +64,7 @@ package final class PeerClient: Sendable {
         query: String, extraMilliseconds: Int64
     ) async throws(ExchangeError) -> (response: HTTPResponse, page: JSONValue?) {
         let response = try await send(
-            PeerRequest(method: "GET", target: "/api/v1/sync/since?\(query)", timeoutMilliseconds: extraMilliseconds))
+            PeerRequest(method: "GET", target: "/api/v1/sync/since?\(query)"), extraMilliseconds: extraMilliseconds)
         guard response.status == 200, let page = response.json, page["memories"]?.arrayValue != nil else {
             return (response, nil)
         }
@@ -72,10 +75,10 @@ package final class PeerClient: Sendable {
 
     private func setKind(_ kind: Kind) { state.withLock { $0.kind = kind } }
 
-    private func send(_ request: PeerRequest) async throws(ExchangeError) -> HTTPResponse {
+    private func send(_ request: PeerRequest, extraMilliseconds: Int64) async throws(ExchangeError) -> HTTPResponse {
         var request = request
         let timeout = state.withLock { $0.timeout }
-        request.timeoutMilliseconds += timeout
+        request.timeoutMilliseconds = timeout + extraMilliseconds
         let start = ContinuousClock.now
         do {
             let response = try await transport(request)

@@ -19,7 +19,7 @@ struct PeerPages {
         var revivals: [PresenceTime] = []
     }
 
-    private static let pageMin = 1_000
+    private static let pageDefault = 1_000
     /// Maximum page size of a v0.6.3 node.
     private static let pageMax = 10_000
     /// Statuses of a server that does not have the route.
@@ -32,8 +32,8 @@ struct PeerPages {
     /// Only Mneme stores return one.
     private var afterID = ""
     /// The default page size, that of the next request, and the largest that the peer can return from here.
-    private var usual = Self.pageMin
-    private var limit = Self.pageMin
+    private var usual = Self.pageDefault
+    private var limit = Self.pageDefault
     private var widest = Self.pageMax
     private var previousQuery: String?
     /// Why some rows could not be read.

@@ -6,7 +6,7 @@
 ///   after a check that the row has no newer text.
 /// - It keeps no tombstones, and its pushes do not say which address they come from. A row that is relayed back to it
 ///   can undo a deletion that is on its way here. So a relayed row is sent only if the node lacks it, and only after
-///   such a deletion has had time to arrive.
+///   such a deletion has had time to arrive. This also holds for a Mneme build that has no store id.
 /// - It dates a restored row by the arrival of the restore. So its row is merged here before an earlier write is sent,
 ///   and apply then dates that write after it.
 import Exchange
@@ -100,13 +100,15 @@ package struct PeerSender: Sendable {
     private func transmit(_ page: [PushItem]) async throws(PeerFailure) -> (parked: [ParkedItem], postponed: [PushItem])
     {
         let shown = try await inspect(page)
-        guard peer.client.kind == .legacy else {
-            guard case .mneme(let storeID?) = peer.client.kind else { return (try await delivery.deliver(page), []) }
+        if let storeID = peer.client.kind.storeID {
             let origin = Change.origin(ofStore: storeID)
             return (try await delivery.deliver(page.filter { !$0.changes.allSatisfy { $0.origin == origin } }), [])
         }
+        guard peer.client.kind != .unknown else { return (try await delivery.deliver(page), []) }
         var items = try await mergeNewerRows(shown, into: page)
-        // Also where the node has the new row already: an earlier attempt may have broken off before these.
+        // An earlier Mneme build renames by itself, and would keep a deletion for good.
+        if peer.client.kind != .legacy { for place in items.indices { items[place].isOutdatedAtPeer = false } }
+        // Their links and standards are sent even if the node has the new row: an earlier attempt may have failed there.
         var replaced = items.filter { $0.list == .memories && $0.isOutdatedAtPeer }
         items.removeAll { item in
             guard item.list == .memories, item.relayedAt != nil, let own = item.memory else { return false }
@@ -144,12 +146,13 @@ package struct PeerSender: Sendable {
     /// Asks the peer for its rows of the memories that are relayed or to be replaced. That also reveals its kind.
     private func inspect(_ items: [PushItem]) async throws(PeerFailure) -> [String: Memory] {
         let kind = peer.client.kind
-        let isMneme = kind != .unknown && kind != .legacy
         let outdated = items.filter(\.isOutdatedAtPeer)
         let relayed = items.filter { $0.relayedAt != nil }
         let rows = outdated + relayed.filter { $0.list == .memories } + items.filter(precedesRestore)
         // Deleting a row is safe only at a v0.6.3 node, so the kind is confirmed each time.
-        guard !outdated.isEmpty || !isMneme && !rows.isEmpty || kind == .unknown && !relayed.isEmpty else { return [:] }
+        guard !outdated.isEmpty || kind.storeID == nil && !rows.isEmpty || kind == .unknown && !relayed.isEmpty else {
+            return [:]
+        }
         let since = rows.compactMap { $0.memory.flatMap { Timestamp.parse($0.updatedAt) } }.min()
         return try await peerRows(
             of: rows, since: since ?? peer.nowNanoseconds(), pagesMax: outdated.isEmpty ? Self.relayPagesMax : .max)
@@ -176,7 +179,7 @@ package struct PeerSender: Sendable {
         return found
     }
 
-    /// Passes each page of a v0.6.3 node to `body`, while that returns true. A Mneme store is only identified.
+    /// Passes each page of the peer to `body`, while that returns true. A store with an id is only identified.
     /// - Parameter since: the earliest `updated_at` that is included.
     private func readPeer(
         since: Int64?, _ body: (PeerPages.Page) async throws(PeerFailure) -> Bool
@@ -184,7 +187,7 @@ package struct PeerSender: Sendable {
         var pages = PeerPages(
             peer.client, sender: peer.sender, since: since.map { Timestamp.text(nanoseconds: max($0, 1) - 1) })
         do throws(PeerFailure) {
-            while let page = try await pages.next(), peer.client.kind == .legacy, try await body(page),
+            while let page = try await pages.next(), peer.client.kind.storeID == nil, try await body(page),
                 !pages.isLikelyAtEnd
             {}
         } catch {

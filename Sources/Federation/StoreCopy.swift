@@ -56,11 +56,13 @@ struct StoreCopy: Hashable, Sendable {
     }
 
     /// The same item has the same number when the copy is made again. FNV-1a, cut to what is left for a place.
+    /// The index is that of the write which made the item, so that a repetition of that write sees a refusal.
     private func number(for item: PushItem) -> Int64 {
         var hash: UInt64 = 0xcbf2_9ce4_8422_2325
         for byte in item.json { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01b3 }
         return Change.number(
-            index: Change.index(ofNumber: through), place: Int64(hash & (1 << UInt64(Change.placeBits) - 1)))
+            index: Change.index(ofNumber: item.changes[0].number),
+            place: Int64(hash & (1 << UInt64(Change.placeBits) - 1)))
     }
 
     private func content(_ reader: StoreReader) throws(StoreError) -> (items: [PushItem], next: StoreCopy?) {
@@ -69,7 +71,7 @@ struct StoreCopy: Hashable, Sendable {
         case .tombstones:
             let found = try reader.tombstones(after: Int64(field(0)) ?? 0, id: field(2), limit: Self.pageMax)
             let items = try found.map { tombstone throws(StoreError) in
-                try reader.removalItem(Change(number: through, kind: .deleted, id: tombstone.id))
+                try reader.removalItem(Change(number: tombstone.number, kind: .deleted, id: tombstone.id))
             }
             guard found.count == Self.pageMax, let last = found.last else {
                 return (items, at(.archived, [field(1)]))
@@ -85,7 +87,10 @@ struct StoreCopy: Hashable, Sendable {
             return (items, at(.archived, [last.archivedAt, last.id]))
         case .memories:
             let found = try reader.memories(afterRow: Int64(field(0)) ?? 0, limit: Self.pageMax)
-            let items = try found.map { row throws(StoreError) in try reader.item(row.memory, change) }
+            let items = try found.map { row throws(StoreError) in
+                let write = Change(number: Change.number(index: row.memory.version), kind: .stored, id: row.memory.id)
+                return try reader.item(row.memory, write)
+            }
             guard found.count == Self.pageMax, let last = found.last else { return (items, at(.links, [])) }
             return (items, at(.memories, ["\(last.row)"]))
         case .links:

@@ -225,6 +225,37 @@ import Testing
         }
     }
 
+    @Test func `a promotion at a peer holds although the memory was edited later here`() throws {
+        let test = try Self.store()
+        try test.apply(.store(storing("A", title: "t", at: 20, expiresAt: time(5_000))))
+        try Self.push(test, [.row(Self.row("A", "t", tier: .long, at: 15))], isFetched: true)
+        let stored = try #require(try test.memory("A"))
+        #expect(stored.tier == .long && stored.expiresAt == nil && stored.content == "content")
+    }
+
+    @Test func `a deleted text that a peer merged into an expired row is deleted there, and never comes back`() throws {
+        let test = try Self.store()
+        try test.apply(.store(storing("A", title: "t", at: 10, expiresAt: time(15))))
+        try test.apply(.collect(CollectCommand(at: time(16), archives: true, countMax: 9)), at: 16)
+        try test.apply(.store(storing("B", title: "t", content: "secret", at: 20)))
+        try test.apply(.delete(DeleteCommand(id: "B")))
+        let copy = Self.row("A", "t", "secret", at: 20)
+        #expect(try test.read { reader throws(StoreError) in try reader.news(among: [copy], now: time(30)) } == [copy])
+        try Self.push(test, [.row(copy)], isFetched: true)
+        let last = try test.read { reader throws(StoreError) in try reader.changes(through: .max, limit: 1) }
+        #expect(last.map { "\($0.kind) \($0.id)" } == ["deleted A"] && last.first?.origin == nil)
+        #expect(try Self.live(test).isEmpty)
+    }
+
+    @Test func `a client's deletion archives a merged text that it never saw`() throws {
+        let test = try Self.store()
+        try test.apply(.store(storing("mine", title: "t", at: 20)))
+        try Self.push(test, [.row(Self.row("theirs", "t", "unseen", at: 10))])
+        try test.apply(.delete(DeleteCommand(id: "mine")))
+        let archived = try test.read { reader throws(StoreError) in try reader.archivedMemory(id: "theirs")?.content }
+        #expect(archived == "unseen")
+    }
+
     @Test func `a row that is no newer raises nothing that a client has lowered`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("A", title: "t", tier: .long, priority: 9, at: 10)))

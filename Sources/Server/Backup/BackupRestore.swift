@@ -82,12 +82,12 @@ public struct BackupRestore: Sendable {
         try Self.compare(store, manifest)
         progress(.examining)
         if let problem = try store.problems().first { throw BackupError.damaged(problem) }
-        let counts = try DirectoryRestore.counts(of: store)
+        let summary = try DirectoryRestore.summary(of: store)
         let clusterName = DirectoryRestore.uniqueName(from: name ?? manifest.clusterName, random: mark(of: manifest))
         try found(clusterName, on: MemoryMachine(store: store), in: work)
         let node = DirectoryRestore.Outcome(
-            clusterName: clusterName, nodeID: nodeID, lastIndex: manifest.index, memories: counts.all,
-            expired: counts.expired, peers: counts.peers)
+            clusterName: clusterName, nodeID: nodeID, lastIndex: manifest.index, memories: summary.all,
+            expired: summary.expired, peers: summary.peers)
         return Outcome(manifest: manifest, node: node)
     }
 

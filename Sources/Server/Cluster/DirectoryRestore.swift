@@ -99,19 +99,19 @@ public struct DirectoryRestore {
             members: [Founding.Member(id: Self.nodeID, address: address)])
         let refounding = ClusterRefounding(of: founding, in: work, segmentBytes: segmentBytes)
         let incarnation = UInt64.random(in: 1 ... .max)
-        let (position, counts) = try settle(refounding, incarnation, in: work)
+        let (position, summary) = try settle(refounding, incarnation, in: work)
         try files.removeItem(atPath: "\(work)/log")
         let disk = try PosixDisk(path: "\(work)/log")
         try refounding.found(disk: disk, after: position, incarnation: incarnation)
         try DataDirectory.write(founding, disk: disk)
         return Outcome(
             clusterName: clusterName, nodeID: Self.nodeID, lastIndex: position.index.previous.rawValue,
-            memories: counts.all, expired: counts.expired, peers: counts.peers)
+            memories: summary.all, expired: summary.expired, peers: summary.peers)
     }
 
     private func settle(
         _ refounding: ClusterRefounding, _ incarnation: UInt64, in work: String
-    ) throws -> (LogPosition, Counts) {
+    ) throws -> (LogPosition, Summary) {
         let store = try MemoryStore.open(directory: "\(work)/store", options: StoreOptions())
         defer { store.close() }
         let disk = try PosixDisk(path: "\(work)/log")
@@ -120,12 +120,12 @@ public struct DirectoryRestore {
         if let problem = try store.problems().first {
             throw Problem(description: "the database is damaged: \(problem). \(UnusableCopy.wayOut)")
         }
-        return (position, try Self.counts(of: store))
+        return (position, try Self.summary(of: store))
     }
 
-    typealias Counts = (all: Int, expired: Int, peers: [String])
+    typealias Summary = (all: Int, expired: Int, peers: [String])
 
-    static func counts(of store: MemoryStore) throws(StoreError) -> Counts {
+    static func summary(of store: MemoryStore) throws(StoreError) -> Summary {
         let now = Timestamp.text(nanoseconds: Int64(Date().timeIntervalSince1970 * 1_000_000_000))
         return try store.read { reader throws(StoreError) in
             let all = try reader.count()

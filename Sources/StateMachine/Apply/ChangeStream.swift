@@ -180,11 +180,18 @@ extension ApplyContext {
     }
 
     /// What leaves here leaves there too; by its own id alone the others would keep it, and tell of it again.
-    func recordOtherIDs(_ kind: ChangeKind, of memoryID: String) throws(StoreError) {
-        for id in try otherIDs(of: memoryID) {
+    func recordOtherIDs(_ kind: ChangeKind, of removed: Memory) throws(StoreError) {
+        for id in try otherIDs(of: removed.id) {
             try remove(.otherIDs, key: [.text(id)])
             changeCounters?.otherIDs -= 1
             guard try memory(id: id) == nil else { continue }
+            if let claim = try database.claim(of: id),
+                !claim.content.hasSameBytes(as: WrittenText.withPlainLineEnds(removed.content))
+            {
+                // The client that removes the memory has never seen this text.
+                let at = Timestamp.text(nanoseconds: entryTime)
+                try keepInArchive(claim, reason: "merged into a memory that was removed", at: at)
+            }
             try dropClaim(of: id)
             if kind == .deleted || kind == .archived { try record(kind, id: id, detail: Change.otherID) }
         }

@@ -25,7 +25,7 @@ extension ApplyContext {
         if meta.hasIntegrityRules, kind == .deleted { try bury(memory.id) }
         try forgetPast(of: memory.id, in: memory.namespace)
         try record(kind, id: memory.id, other: memory.namespace, before: isArchived ? nil : memory)
-        try recordOtherIDs(kind, of: memory.id)
+        try recordOtherIDs(kind, of: memory)
     }
 
     // MARK: rows

@@ -179,6 +179,12 @@ import Testing
             peer.inject(PeerFault(.rejection, times: 1))
             #expect(try await status() == 503)
             try await client.remember("other")
+            peer.inject(PeerFault(.rejection))
+            #expect(try await status() == 503)
+            try await client.forgetPeer(peer.url)
+            try await client.waitUntilPeersHaveAll()
+            #expect(try await status() == 503, "the copy of the whole store was rejected too")
+            peer.inject(nil)
             try await eventually("the repetition succeeds") { try await status() == 201 }
             #expect(peer.memory(title: "t") != nil)
         }

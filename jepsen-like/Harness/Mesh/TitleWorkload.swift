@@ -75,6 +75,9 @@ public struct TitleWorkload: Workload {
 
     /// Lists all stores until nothing is wrong twice in a row, since a late row can undo what was right.
     public func finish(_ worker: inout Worker) async {
+        // Every node has to serve reads. That all of them have the same rows is checked by their digests.
+        let count = ClientRequest(method: "GET", target: "/api/v1/stats")
+        _ = await worker.perform("read", shown: { $0["total"] ?? .null }) { await MnemeDatabase.read(count, on: $0) }
         guard worker.number == 0, let mesh = worker.bed.mesh else { return }
         let bed = worker.bed
         // The final judgement reports a history that cannot be paired.

@@ -19,7 +19,7 @@ extension ApplyContext {
         for id in command.archives { try takeArchive(id, at: command.at, &report) }
     }
 
-    /// - Parameter isShown: the other store has it at this moment; what is pushed it may have had.
+    /// - Parameter isShown: the row was fetched, so the peer has it now. A pushed row may be outdated there.
     private func take(
         _ incoming: Memory, from teller: String, isShown: Bool, at: String, _ report: inout PushReport
     ) throws(StoreError) {

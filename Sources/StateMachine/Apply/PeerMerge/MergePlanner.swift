@@ -10,12 +10,16 @@ struct MergePlanner {
         case rejectDeleted
         /// The id is archived here, and the row is no newer.
         case rejectArchived(ArchiveEnd)
+        /// The id is archived here, and the row is newer only because a peer copied another memory's version into it.
+        case rejectArchivedCopy(ArchiveEnd)
         /// The row has a title that the memory has since left.
         case rejectOutdatedTitle
-        /// The row is a newer version of this memory, or raises its access count or expiry.
+        /// The row is a newer version of this memory, or gives it another title.
         case update(MemoryRow)
-        /// The row renames this memory to a title that another one holds.
-        case awaitTitle(MemoryRow, takesText: Bool)
+        /// The row is no newer than this memory, but raises its tier, access count or expiry.
+        case refresh(MemoryRow)
+        /// The row renames a live memory to a title that another one holds.
+        case awaitTitle(takesText: Bool)
         /// The id is not live here, and this memory holds its title.
         case mergeInto(MemoryRow)
         /// The row is newer than this memory only because a peer copied another version or time into it.
@@ -40,9 +44,8 @@ struct MergePlanner {
         }
         if try database.hasTombstone(incoming.id) { return .rejectDeleted }
         if let end = try database.archiveEnd(incoming.id), !end.isMerged {
-            guard Timestamp.isLater(incoming.updatedAt, than: end.time), try !isProvenCopy(incoming) else {
-                return .rejectArchived(end)
-            }
+            if try isProvenCopy(incoming) { return .rejectArchivedCopy(end) }
+            if !Timestamp.isLater(incoming.updatedAt, than: end.time) { return .rejectArchived(end) }
         }
         if let claim = try database.claim(of: incoming.id) {
             // A client's write under another id counts however old it is, as in v0.6.3.
@@ -67,10 +70,11 @@ struct MergePlanner {
     private func step(for incoming: Memory, live row: MemoryRow, holder: Memory?) throws(StoreError) -> Step {
         let live = row.memory
         let isRename = !incoming.hasSameTitle(as: live)
-        let outdated: Step = isRename && live.isNewer(than: incoming) ? .rejectOutdatedTitle : .ignore
-        if !incoming.isNewer(than: live), !live.isNewer(than: incoming) {
-            let merged = PushMerge.refreshed(live, by: incoming.lasting(at: now))
-            return merged.hasSameBytes(as: live) || isRename ? .ignore : .update(row)
+        var outdated: Step = isRename && live.isNewer(than: incoming) ? .rejectOutdatedTitle : .ignore
+        if !incoming.isNewer(than: live) {
+            let refreshed = PushMerge.refreshed(live, by: incoming.lasting(at: now))
+            if !refreshed.hasSameBytes(as: live), try !isCopy(incoming) { outdated = .refresh(row) }
+            guard live.isNewer(than: incoming) else { return outdated }
         }
         let own = try database.unmerged(live)
         if !incoming.isNewer(than: own) {
@@ -86,7 +90,7 @@ struct MergePlanner {
             return .ignore
         }
         let isCopy = try isCopy(incoming) || holder.versionFingerprint == incoming.versionFingerprint
-        return .awaitTitle(row, takesText: !isCopy)
+        return .awaitTitle(takesText: !isCopy)
     }
 
     /// Whether no client wrote this row of a live memory: a v0.6.3 node copied its version or its time into it.
@@ -107,7 +111,7 @@ struct MergePlanner {
 
     /// Whether this id may not be the one that wrote its version, because another id on its title has that version too.
     private func mayBeCopy(_ memory: Memory) throws(StoreError) -> Bool {
-        var rivals = try database.claims(on: memory)
+        var rivals = try database.claims(onTitleOf: memory)
         if let holder = try database.titleHolder(for: memory) { rivals.append(try database.unmerged(holder.memory)) }
         rivals.removeAll { $0.id.hasSameBytes(as: memory.id) }
         guard rivals.contains(where: { $0.versionFingerprint == memory.versionFingerprint }) else {

@@ -21,6 +21,7 @@ struct PeerMerge {
 
     /// The peer has the rows at this moment. A pushed row may be long outdated at its sender.
     private var isFetched: Bool { command.origin != nil }
+    /// A v0.6.3 node pushes only what its own clients wrote.
     private var isFirstHand: Bool { !isFetched && command.storeID == nil }
 
     mutating func run() throws(StoreError) -> PushReport {
@@ -37,7 +38,7 @@ struct PeerMerge {
             try context.noteVersionOwner(row.versionFingerprint, id: row.id, isFirstHand: isFirstHand)
             let step = try planner.step(for: row)
             switch step {
-            case .rejectDeleted, .rejectArchived: report.noop += 1
+            case .rejectDeleted, .rejectArchived, .rejectArchivedCopy: report.noop += 1
             default: report.applied += 1
             }
             // A later row of the page can show that the version here is a copy, and this title the right one.
@@ -60,7 +61,9 @@ struct PeerMerge {
         case .ignore: break
         case .insert: try insert(incoming)
         case .update(let live): try update(live, with: incoming)
-        case .awaitTitle(_, let takesText):
+        case .refresh(let live):
+            try write(PushMerge.refreshed(live.memory, by: incoming.lasting(at: command.at)), over: live)
+        case .awaitTitle(let takesText):
             try context.putClaim(incoming)
             waiting.append(incoming.id)
             if takesText { waitingTexts.append(incoming) }
@@ -71,18 +74,11 @@ struct PeerMerge {
             try context.dropClaim(of: memory.id)
             try context.noteVersionOwner(memory.versionFingerprint, id: memory.id, isFirstHand: true)
             try write(memory, over: live, origin: Change.correction)
-            try correct(.stored, incoming)
-        case .rejectDeleted: try correct(.deleted, incoming)
-        case .rejectArchived(let end):
-            guard end.isToldAgain else { return }
-            let isCopy = Timestamp.isLater(incoming.updatedAt, than: end.time)
-            if isCopy, let archived = try context.archivedRow(incoming.id) {
-                // Stores that took the copy accept only an archiving that is no earlier.
-                let values = ArchivedMemory.values(archived.memory, at: incoming.updatedAt, reason: archived.reason)
-                try context.update(.archive, values)
-            }
-            if isFetched || isCopy { try correct(.archived, incoming) }
-        case .rejectOutdatedTitle: if isFetched { try correct(.stored, incoming) }
+            try resendState(.stored, incoming)
+        case .rejectDeleted: try resendState(.deleted, incoming)
+        case .rejectArchived(let end): if isFetched, end.isToldAgain { try resendState(.archived, incoming) }
+        case .rejectArchivedCopy(let end): try withdraw(copy: incoming, end)
+        case .rejectOutdatedTitle: if isFetched { try resendState(.stored, incoming) }
         }
     }
 
@@ -103,9 +99,6 @@ struct PeerMerge {
 
     private mutating func update(_ live: MemoryRow, with incoming: Memory) throws(StoreError) {
         let (shown, offered) = (live.memory, incoming.lasting(at: command.at))
-        guard incoming.isNewer(than: shown) || shown.isNewer(than: incoming) else {
-            return try write(PushMerge.refreshed(shown, by: offered), over: live)
-        }
         let keepsTitle = incoming.hasSameTitle(as: shown)
         let base = keepsTitle && incoming.isNewer(than: shown) ? shown : try database.unmerged(shown)
         if !keepsTitle { freedTitles.append(shown) }
@@ -231,7 +224,7 @@ struct PeerMerge {
         while let freed = freedTitles.popLast() {
             // Renames go first, because a merged id can share the title and a live memory cannot.
             var claims: [(memory: Memory, isLive: Bool)] = []
-            for claim in try database.claims(on: freed) {
+            for claim in try database.claims(onTitleOf: freed) {
                 claims.append((claim, try context.memory(id: claim.id) != nil))
             }
             claims.sort { $0.isLive != $1.isLive ? $0.isLive : $0.memory.isNewer(than: $1.memory) }
@@ -276,7 +269,7 @@ struct PeerMerge {
         }
         if let live = try context.memory(id: id) {
             try archiveIfWritten(live.memory, after: time)
-            try release(live.memory)
+            try detachMergedIDs(live.memory)
             try context.remove(live)
             report.deleted += 1
             report.changed += 1
@@ -307,7 +300,7 @@ struct PeerMerge {
         if let live = try context.memory(id: id) {
             let own = try database.unmerged(live.memory)
             if let time, let written = Timestamp.parse(own.updatedAt), written > time { return try resend(id) }
-            try release(live.memory)
+            try detachMergedIDs(live.memory)
             try archive(live, as: own, reason: ArchiveEnd.toldReason)
         } else {
             let claim = try database.claim(of: id)
@@ -334,14 +327,14 @@ struct PeerMerge {
             try unmerge(id)
         } else {
             try context.dropClaim(of: id)
-            try release(holder.memory)
+            try detachMergedIDs(holder.memory)
             try archive(holder, as: own, reason: ArchiveEnd.mergedReason)
         }
         return true
     }
 
     /// Call it before a memory is removed for a peer: the ids merged into it stay, and claim its title.
-    private mutating func release(_ holder: Memory) throws(StoreError) {
+    private mutating func detachMergedIDs(_ holder: Memory) throws(StoreError) {
         for id in try context.otherIDs(of: holder.id) { try context.forgetOtherID(id) }
         freedTitles.append(holder)
     }
@@ -354,9 +347,21 @@ struct PeerMerge {
 
     // MARK: Corrections
 
+    /// Has the peers remove a row that holds another memory's text under an id that is archived here.
+    private func withdraw(copy: Memory, _ end: ArchiveEnd) throws(StoreError) {
+        // The peer has not collected the expired row yet. Its own text is gone there, so there is nothing to archive.
+        guard end.isTold || end.isToldAgain else { return try resendState(.deleted, copy) }
+        if let archived = try context.archivedRow(copy.id) {
+            // Stores that took the copy accept only an archiving that is no earlier.
+            let at = Timestamp.latest(archived.archivedAt, copy.updatedAt)
+            try context.update(.archive, ArchivedMemory.values(archived.memory, at: at, reason: archived.reason))
+        }
+        try resendState(.archived, copy)
+    }
+
     /// Sends the state of an id to the peers again, because one of them has an outdated row of it. A v0.6.3 node merges
     /// the current holder of the title into that row, so the holder is sent again too.
-    private func correct(_ kind: ChangeKind, _ outdated: Memory) throws(StoreError) {
+    private func resendState(_ kind: ChangeKind, _ outdated: Memory) throws(StoreError) {
         if kind == .stored {
             try resend(outdated.id, detail: Change.renamed)
         } else {

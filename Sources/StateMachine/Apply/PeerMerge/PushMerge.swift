@@ -77,11 +77,17 @@ enum PushMerge {
         return result
     }
 
-    /// The memory with what recalls at a peer added to the same version: accesses, and a later expiry.
+    /// The memory with what a row that is no newer can add: a higher tier, which no client can lower, and the accesses and
+    /// the later expiry that recalls at a peer gave the same version.
     static func refreshed(_ stored: Memory, by incoming: Memory) -> Memory {
         var result = stored
-        result.accessCount = max(stored.accessCount, incoming.accessCount)
-        result.expiresAt = stored.expiresAt.map { Timestamp.latest($0, incoming.expiresAt) }
+        result.tier = Tier.merged(existing: stored.tier, incoming: incoming.tier)
+        let (isRaised, isSameVersion) = (result.tier != stored.tier, !stored.isNewer(than: incoming))
+        if isSameVersion { result.accessCount = max(stored.accessCount, incoming.accessCount) }
+        if isSameVersion || isRaised {
+            result.expiresAt = stored.expiresAt.map { Timestamp.latest($0, incoming.expiresAt) }
+        }
+        if isRaised, result.tier == .long { result.expiresAt = nil }
         return result
     }
 

@@ -12,8 +12,8 @@ extension Database {
         try claims("WHERE id = ?1", [.text(id)]).first
     }
 
-    func claims(on title: Memory) throws(StoreError) -> [Memory] {
-        try claims("WHERE namespace = ?1 AND title = ?2 ORDER BY id", [.text(title.namespace), .text(title.title)])
+    func claims(onTitleOf row: Memory) throws(StoreError) -> [Memory] {
+        try claims("WHERE namespace = ?1 AND title = ?2 ORDER BY id", [.text(row.namespace), .text(row.title)])
     }
 
     /// The claims on this title by the ids that are merged into the memory.

@@ -45,7 +45,8 @@ extension ApplyContext {
             [.integer(fingerprint), .text(id), .integer(isFirstHand ? 1 : 0), .integer(Change.number(index: index))])
     }
 
-    /// Owners are kept as long as the changes of their time. More are removed than a command can add on average.
+    /// Removes owners with the changes of their time. The batch is larger than that of changes, because a pushed row can
+    /// add an owner without a change.
     func forgetVersionOwners(before number: Int64) throws(StoreError) {
         guard meta.hasIntegrityRules else { return }
         let old = try rows(
