@@ -71,7 +71,7 @@ struct StoreCopy: Hashable, Sendable {
         case .tombstones:
             let found = try reader.tombstones(after: Int64(field(0)) ?? 0, id: field(2), limit: Self.pageMax)
             let items = try found.map { tombstone throws(StoreError) in
-                try reader.removalItem(Change(number: tombstone.number, kind: .deleted, id: tombstone.id))
+                try reader.removalItem(.deletions, Change(number: tombstone.number, kind: .deleted, id: tombstone.id))
             }
             guard found.count == Self.pageMax, let last = found.last else {
                 return (items, at(.archived, [field(1)]))
@@ -81,7 +81,7 @@ struct StoreCopy: Hashable, Sendable {
             let found = try reader.archivedIDs(after: field(0), id: field(1), limit: Self.pageMax)
             var items: [PushItem] = []
             for row in found where try reader.isArchivedForPeers(row.id) {
-                items.append(try reader.removalItem(Change(number: through, kind: .archived, id: row.id)))
+                items.append(try reader.removalItem(.archives, Change(number: through, kind: .archived, id: row.id)))
             }
             guard found.count == Self.pageMax, let last = found.last else { return (items, at(.memories, [])) }
             return (items, at(.archived, [last.archivedAt, last.id]))

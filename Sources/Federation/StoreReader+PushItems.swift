@@ -37,11 +37,18 @@ extension StoreReader {
     }
 
     /// The item for a deletion or an archiving.
-    func removalItem(_ change: Change) throws(StoreError) -> PushItem {
-        let isDeletion = change.kind == .deleted
-        var item = PushItem.text(isDeletion ? .deletions : .archives, change, change.id)
-        item.presenceTime = isDeletion ? try presenceTime(of: change.id) : try archivingTime(of: change.id)
+    func removalItem(_ list: PushList, _ change: Change) throws(StoreError) -> PushItem {
+        var item = PushItem.text(list, change, change.id)
+        item.presenceTime = list == .deletions ? try presenceTime(of: change.id) : try archivingTime(of: change.id)
         return item
+    }
+
+    /// The present state of a memory, for a change that freed its title and that a later change has overtaken. Waiting for
+    /// the later one would let a v0.6.3 node merge the title's next memory into its outdated row.
+    private func itemFreeingTitle(_ change: Change) throws(StoreError) -> [PushItem] {
+        if let live = try memory(id: change.id) { return [try item(live, change, isOutdated: true)] }
+        if try isDeleted(change.id) { return [try removalItem(.deletions, change)] }
+        return try isArchivedForPeers(change.id) ? [removalItem(.archives, change)] : []
     }
 
     /// The items with the present rows of their memories, and without those that later changes have made wrong.
@@ -59,6 +66,8 @@ extension StoreReader {
                 found.append(item)
             case (.restores, let live?) where live.isUnchanged(since: change): found.append(old)
             case (.archives, nil): found.append(old)
+            case (.archives, _?): found += try itemFreeingTitle(change)
+            case (.memories, nil) where old.isOutdatedAtPeer: found += try itemFreeingTitle(change)
             default: continue
             }
         }
@@ -108,18 +117,21 @@ extension StoreReader {
         let isOurs = change.origin == nil
         switch change.kind {
         case .stored, .restored:
-            guard let memory = try memory(id: change.id) else { return [] }
+            guard let memory = try memory(id: change.id) else {
+                return change.detail == Change.renamed ? try itemFreeingTitle(change) : []
+            }
             // A peer may have fetched a restored memory back under a title from before it was archived.
             let item = try item(memory, change, isOutdated: isRenamed || change.kind == .restored)
             guard change.kind == .restored, isOurs, memory.isUnchanged(since: change) else { return [item] }
             return [.text(.restores, change, change.id), item]
         case .deleted:
-            return try memory(id: change.id) == nil ? [removalItem(change)] : []
+            return try memory(id: change.id) == nil ? [removalItem(.deletions, change)] : itemFreeingTitle(change)
         case .archived:
-            guard isOurs, try memory(id: change.id) == nil else { return [] }
+            guard isOurs else { return [] }
+            guard try memory(id: change.id) == nil else { return try itemFreeingTitle(change) }
             // Under another store's id there is nothing in the archive here.
-            if change.detail != Change.otherID, try !isArchived(change.id) { return [] }
-            return [try removalItem(change)]
+            if change.detail != Change.otherID, try !isArchived(change.id) { return try itemFreeingTitle(change) }
+            return [try removalItem(.archives, change)]
         default: return isOurs ? try pushItemsOfOurs(change) : []
         }
     }

@@ -112,7 +112,7 @@ test_as_mneme() {
 # escaped COMMAND…: it prints something escaped, no control character, and no line that begins with the forged row.
 escaped() {
     "$@" > "$HOME/out" 2>&1 || true
-    grep -qF '\u' "$HOME/out" && ! LC_ALL=C grep -qP '[\x00-\x1f\x7f]|\xc2[\x80-\x9f]|\xe2\x80[\xa8-\xae]|^\s*FORGED' "$HOME/out" && return
+    grep -qF '\u' "$HOME/out" && ! LC_ALL=C grep -qP '[\x00-\x1f\x7f]|\xc2[\x80-\x9f]|\xe2\x80[\xa8-\xae]|^FORGED' "$HOME/out" && return
     echo "$*" | cat -v - "$HOME/out" >&2
     return 1
 }

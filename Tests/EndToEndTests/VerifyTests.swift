@@ -27,7 +27,7 @@ import Testing
             }
             #expect(few?.description.contains("3 members and 1 endpoints were named") == true)
             let whole = try await DigestComparison(real.cluster.endpoints).run(content: true)
-            #expect(whole.isEqual && whole.tablesCompared == 37, "\(whole)")
+            #expect(whole.isEqual && whole.tablesCompared == 42, "\(whole)")
 
             // A third hand on the file of one node.
             let place = 2

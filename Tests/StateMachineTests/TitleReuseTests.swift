@@ -145,6 +145,16 @@ import Testing
         #expect(try test.read { reader throws(StoreError) in try reader.news(among: [renamed], now: time(30)) }.isEmpty)
     }
 
+    @Test func `a fetched text under a title that another memory holds may be that memory's, and is not shown`() throws
+    {
+        let test = try Self.store()
+        try Self.push(test, [.row(Self.row("A", "red", at: 20)), .row(Self.row("B", "blue", at: 30))]) {
+            $0.storeID = "other"
+        }
+        try Self.push(test, [.row(Self.row("A", "blue", "second text of B", at: 40))], isFetched: true)
+        #expect(try Self.live(test) == ["A red text A", "B blue text B"])
+    }
+
     @Test func `a version that a peer copied into another id is overruled by a later time`() throws {
         let test = try Self.store()
         try test.apply(.store(storing("A", title: "blue", content: "a", at: 10)))
@@ -162,6 +172,18 @@ import Testing
         try Self.push(test, [.row(Self.row("A", "blue", "b", at: 30))], isFetched: true)
         try Self.push(test, [.row(Self.row("B", "blue", "b", at: 30))])
         #expect(try Self.live(test) == ["A green a", "B blue b"])
+    }
+
+    @Test func `a copy of a renamed memory does not make its previous title win`() throws {
+        let test = try Self.store()
+        var (renamed, copy) = (Self.row("A", "green", "a", at: 30), Self.row("B", "green", "a", at: 30))
+        renamed.createdAt = time(1)
+        copy.createdAt = time(2)
+        try Self.push(test, [.row(Self.row("A", "spare", "a", at: 20)), .row(Self.row("B", "red", "b", at: 25))])
+        for row in [renamed, copy, Self.row("A", "spare", "a", at: 20)] {
+            try Self.push(test, [.row(row)], isFetched: true)
+        }
+        #expect(try Self.live(test) == ["A green a", "B red b"])
     }
 
     @Test func `a restore that a peer dates after the next edit does not undo that edit`() throws {

@@ -42,7 +42,8 @@ public struct Contradiction: Hashable, Sendable, CustomStringConvertible {
         case .majorityDiffers:
             return "\(facts). This cannot be unless the data of this node \(cause). Leave the other nodes running and "
                 + "rebuild this one from them: mneme recover --from-peers URL --data-dir DIR. That keeps the old "
-                + "directory, which may hold the only copy of some writes if directories were put back"
+                + "directory. If it was the others that were put back, this node may hold the only copy of some writes: "
+                + "stop them instead, and start a new cluster from this directory with mneme restore --from DIR"
         case .stateDiffers:
             return "\(facts). This cannot be unless the data of one of the two \(cause). Do not rebuild either node "
                 + "yet: start all members with this build, this node included, and the one that differs from the "

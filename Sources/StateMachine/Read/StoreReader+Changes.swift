@@ -172,6 +172,9 @@ extension StoreReader {
         return found
     }
 
+    /// Whether the id has a tombstone.
+    public func isDeleted(_ id: String) throws(StoreError) -> Bool { try database.hasTombstone(id) }
+
     /// Whether the memory is in the archive.
     public func isArchived(_ id: String) throws(StoreError) -> Bool { try database.archiveEnd(id) != nil }
 

@@ -52,7 +52,7 @@ struct MergePlanner {
             if let holder, isFirstHand, claim.hasSameTitle(as: incoming), !claim.hasSameBytes(as: incoming) {
                 return .mergeInto(holder)
             }
-            if claim.isNewer(than: incoming), try !mayBeCopy(claim) { return .ignore }
+            if claim.isNewer(than: incoming), try !holdsCopy(claim) { return .ignore }
             if !claim.hasSameTitle(as: incoming), try isCopy(incoming) { return .ignore }
             if let holder, claim.hasSameTitle(as: incoming), !incoming.isNewer(than: claim),
                 try database.holderID(of: incoming.id).hasSameBytes(as: holder.memory.id)
@@ -78,7 +78,7 @@ struct MergePlanner {
         }
         let own = try database.unmerged(live)
         if !incoming.isNewer(than: own) {
-            guard isRename, try mayBeCopy(own) else { return outdated }
+            guard isRename, try holdsCopy(own) else { return outdated }
         }
         if try isSpurious(incoming, live: live) {
             return incoming.isNewer(than: live) ? .overrule(row) : outdated
@@ -89,8 +89,15 @@ struct MergePlanner {
         {
             return .ignore
         }
-        let isCopy = try isCopy(incoming) || holder.versionFingerprint == incoming.versionFingerprint
-        return .awaitTitle(takesText: !isCopy)
+        return .awaitTitle(takesText: try isOwnText(incoming, live: live, holder: holder))
+    }
+
+    /// Whether the row's text was written for its id. It could be a version of the title's holder that has not arrived
+    /// here yet, unless a client pushed it or both memories are known first-hand.
+    private func isOwnText(_ incoming: Memory, live: Memory, holder: Memory) throws(StoreError) -> Bool {
+        if try isCopy(incoming) || holder.versionFingerprint == incoming.versionFingerprint { return false }
+        if isFirstHand { return true }
+        return try isWrittenFirstHand(live) ? isWrittenFirstHand(holder) : false
     }
 
     /// Whether no client wrote this row of a live memory: a v0.6.3 node copied its version or its time into it.
@@ -109,15 +116,13 @@ struct MergePlanner {
         try database.versionOwner(memory.versionFingerprint).map { !$0.id.hasSameBytes(as: memory.id) } ?? false
     }
 
-    /// Whether this id may not be the one that wrote its version, because another id on its title has that version too.
-    private func mayBeCopy(_ memory: Memory) throws(StoreError) -> Bool {
+    /// Whether another id certainly wrote this version, so that even an older row of this id is the better one.
+    private func holdsCopy(_ memory: Memory) throws(StoreError) -> Bool {
+        if try isProvenCopy(memory) { return true }
         var rivals = try database.claims(onTitleOf: memory)
         if let holder = try database.titleHolder(for: memory) { rivals.append(try database.unmerged(holder.memory)) }
-        rivals.removeAll { $0.id.hasSameBytes(as: memory.id) }
-        guard rivals.contains(where: { $0.versionFingerprint == memory.versionFingerprint }) else {
-            return try isCopy(memory)
-        }
-        return try !isWrittenFirstHand(memory)
+        return !memory.isAsCreated
+            && rivals.contains { $0.isAsCreated && $0.versionFingerprint == memory.versionFingerprint }
     }
 
     func isWrittenFirstHand(_ memory: Memory) throws(StoreError) -> Bool {
@@ -161,6 +166,7 @@ extension StoreReader {
     /// Those of a peer's rows that would change something here, or show that the peer needs a correction.
     /// - Parameter now: the reader's time as text.
     public func news(among memories: [Memory], now: String) throws(StoreError) -> [Memory] {
+        guard hasChanges else { return memories }
         let planner = MergePlanner(database: database, now: now)
         var news: [Memory] = []
         for incoming in memories {

@@ -10,7 +10,7 @@ struct PeerMerge {
     private var freedTitles: [Memory] = []
     /// Ids whose rename had to wait in this command.
     private var waiting: [String] = []
-    /// Those of their rows whose text is not known to be a copy.
+    /// Those of their rows whose text was written for their id.
     private var waitingTexts: [Memory] = []
     private var report = PushReport()
 
@@ -144,9 +144,7 @@ struct PeerMerge {
         guard holder.versionFingerprint == original.versionFingerprint, try !planner.isWrittenFirstHand(holder) else {
             return nil
         }
-        // A copy keeps the creation time of its own id.
-        let isFresh = original.createdAt.hasSameBytes(as: original.updatedAt)
-        guard try planner.isWrittenFirstHand(original) || isFresh else { return nil }
+        guard try planner.isWrittenFirstHand(original) || original.isAsCreated else { return nil }
         let previous = try database.row(
             """
             SELECT \(Table.changes.columns.joined(separator: ", ")) FROM changes

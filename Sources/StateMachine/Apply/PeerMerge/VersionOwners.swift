@@ -15,6 +15,9 @@ extension Memory {
     /// Identifies the text of this id at any time. v0.6.3 gives a row a new `updated_at` when it restores it.
     var restoreFingerprint: Int64 { fingerprint(with: "restored \(id)") }
 
+    /// The first version of a memory is never a copy, because a copy keeps the creation time of its own id.
+    var isAsCreated: Bool { createdAt.hasSameBytes(as: updatedAt) }
+
     private func fingerprint(with qualifier: String) -> Int64 {
         var writer = ByteWriter(capacity: content.utf8.count + 256)
         // Peers receive texts with plain line ends.
