@@ -13,7 +13,7 @@ import Testing
         if list == .deletions {
             #expect(await contract.send("DELETE", "/api/v1/memories/\(id)").status == 200)
         } else {
-            #expect(await contract.send("POST", "/api/v1/archive", json: #"{"ids":["\(id)"]}"#).status == 200)
+            #expect(await contract.send("POST", "/api/v1/archive", json: #"{"ids":["\#(id)"]}"#).status == 200)
         }
         let items = try contract.service.store.read { reader throws(StoreError) in
             try reader.pushItems(reader.changes(after: 0, limit: 2).changes, for: "http://peer")

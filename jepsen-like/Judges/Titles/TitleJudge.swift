@@ -4,7 +4,8 @@
 /// A namespace that was written only through Mneme stores must also hold nothing else, and keep each id and title.
 /// Three situations of docs/federation-scenarios.md are exempt, because a v0.6.3 node decides them:
 ///
-/// - S7: a memory that was restored and then archived again may be live.
+/// - S7: a memory that was restored and then archived again may be live. One that a v0.6.3 node renamed and restored may
+///   have an earlier text, from the archive of the other node.
 /// - S30, S31: if one of a v0.6.3 node's pushes in the namespace was not confirmed, a memory may be lost that this node
 ///   renamed, or stored under an id that it had deleted.
 import JSON
@@ -81,7 +82,11 @@ private struct TitleHistory {
         let open = writes.filter { $0.outcome == .unknown }.map(\.row)
         let atLegacy = writes.filter { MeshJudge.formerStores.contains($0.store) }
         let lossy = Set(atLegacy.filter { $0.outcome != .replicated }.map(\.store))
-        let atRisk = atLegacy.filter { ($0.kind == .rename || $0.kind == .delete) && lossy.contains($0.store) }
+        let restored = Set(atLegacy.filter { $0.kind == .restore }.map(\.row.id))
+        let atRisk = atLegacy.filter { write in
+            write.kind == .rename && restored.contains(write.row.id)
+                || (write.kind == .rename || write.kind == .delete) && lossy.contains(write.store)
+        }
         return live.filter { row in
             !atRisk.contains { $0.row.id == row.id } && !open.contains { $0.id == row.id || $0.title == row.title }
         }
