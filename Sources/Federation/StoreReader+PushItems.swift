@@ -125,6 +125,8 @@ extension StoreReader {
             guard change.kind == .restored, isOurs, memory.isUnchanged(since: change) else { return [item] }
             return [.text(.restores, change, change.id), item]
         case .deleted:
+            // An id that was revived since must not be sent as deleted, also if it is archived by now.
+            guard try isDeleted(change.id) else { return try itemFreeingTitle(change) }
             return try memory(id: change.id) == nil ? [removalItem(.deletions, change)] : itemFreeingTitle(change)
         case .archived:
             guard isOurs else { return [] }

@@ -3,7 +3,8 @@ import MeshSimulator
 import Testing
 
 @Suite struct MeshRunTests {
-    @Test(arguments: UInt64(1)...20)
+    /// The last two seeds import and then archive a memory whose deletion has not been sent yet.
+    @Test(arguments: Array(UInt64(1)...20) + [329, 480])
     func `no acknowledged memory is lost`(seed: UInt64) async throws {
         let judgement = try await MeshRun(seed: seed).perform()
         #expect(judgement.result == .valid, "\(judgement.violations.first?.text ?? "")")

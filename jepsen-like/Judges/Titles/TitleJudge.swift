@@ -2,8 +2,9 @@
 /// store at the end. Stores that agree with each other prove nothing here.
 ///
 /// A namespace that was written only through Mneme stores must also hold nothing else, and keep each id and title.
-/// Three situations of docs/federation-scenarios.md are exempt, because a v0.6.3 node decides them:
+/// Four situations of docs/federation-scenarios.md are exempt, because a v0.6.3 node decides them:
 ///
+/// - S5: a v0.6.3 node that fetched an archived row back may keep the title's next memory under that id.
 /// - S7: a memory that was restored and then archived again may be live. One that a v0.6.3 node renamed and restored may
 ///   have an earlier text, from the archive of the other node.
 /// - S30, S31: if one of a v0.6.3 node's pushes in the namespace was not confirmed, a memory may be lost that this node
@@ -53,7 +54,7 @@ public enum TitleJudge {
                 let expected = history.required
                 required += expected.count
                 exempt += history.live.count - expected.count
-                for problem in history.problems(of: rows, expected: expected) {
+                for problem in history.problems(of: rows, in: store, expected: expected) {
                     judgement.violated("\(store) \(problem); it has \(rows). The writes were:\n\(history.text)")
                 }
             }
@@ -92,12 +93,17 @@ private struct TitleHistory {
         }
     }
 
-    func problems(of rows: [TitleRow], expected: [TitleRow]) -> [String] {
-        let lost = expected.filter { row in !rows.contains { $0.text == row.text } }
+    func problems(of shown: [TitleRow], in store: String, expected: [TitleRow]) -> [String] {
+        let lost = expected.filter { row in !shown.contains { $0.text == row.text } }
         guard lost.isEmpty else { return lost.map { "has lost \($0)" } }
         let isExact = writes.allSatisfy { $0.outcome != .unknown && MeshJudge.mnemeStores.contains($0.store) }
         let restored = Set(writes.filter { $0.kind == .restore }.map(\.row.id))
-        let rows = rows.filter { row in !restored.contains(row.id) || live.contains { $0.id == row.id } }
+        let archived = Set(writes.filter { $0.kind == .archive }.map(\.row.id))
+        let named = shown.map { row -> TitleRow in
+            guard MeshJudge.formerStores.contains(store), archived.contains(row.id) else { return row }
+            return live.first { $0.title == row.title && $0.text == row.text } ?? row
+        }
+        let rows = named.filter { row in !restored.contains(row.id) || live.contains { $0.id == row.id } }
         return isExact && Set(rows) != Set(live) ? ["should have exactly \(live)"] : []
     }
 }
