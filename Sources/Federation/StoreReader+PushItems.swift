@@ -152,8 +152,8 @@ extension StoreReader {
         case .queued:
             return try pendingAction(id: change.id).map { [.pending($0, change)] } ?? []
         case .decided:
-            // Whoever hears of a decision alone carries it out, as something new of its own, and would hide what was done to
-            // it here since. So it hears first that the action is closed; what came of it is told as what it is.
+            // A peer that receives only the decision runs the action as a new write, which would hide later changes made
+            // here. So the closed action is sent first, and its result is sent as ordinary changes.
             guard let action = try pendingAction(id: change.id) else { return [] }
             let json: JSONValue = [
                 "approved": .bool(change.detail == "approved"), "decider": .string(change.agentID ?? "anonymous"),

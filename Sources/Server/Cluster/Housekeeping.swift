@@ -67,7 +67,7 @@ struct Housekeeping: Sendable {
             if options.archivesOnCollect || !isFirst { try await collect(at: now) }
             if !isFirst { try await purge(at: now) }
         } catch {
-            // Whoever leads next tries again; nothing depends on when it happens.
+            // This leader or the next one retries; nothing depends on when it happens.
             logger.notice("housekeeping was put off: \(error)")
         }
     }

@@ -23,7 +23,7 @@ extension ApplyContext {
     private func take(
         _ incoming: Memory, from teller: String, isShown: Bool, at: String, _ report: inout PushReport
     ) throws(StoreError) {
-        // Whoever wrote it may not have seen how long it is to live here; nobody ends a life by an end that is past.
+        // The sender may not have seen the local TTL, so an expiry time in the past must not expire the memory.
         let offered = incoming.lasting(at: at)
         if let standing = try memory(namespace: incoming.namespace, title: incoming.title) {
             report.applied += 1
@@ -48,7 +48,7 @@ extension ApplyContext {
             return
         }
         if try isBuried(incoming.id) {
-            // Whoever still has it is told again that it was deleted.
+            // Send the deletion again to the peers that still have the memory.
             report.noop += 1
             origin = nil
             defer { origin = teller }
@@ -58,7 +58,7 @@ extension ApplyContext {
             guard Timestamp.isLater(incoming.updatedAt, than: end.time) else {
                 report.noop += 1
                 guard isShown, end.isToldAgain else { return }
-                // Whoever still has it live is told again that it was archived.
+                // Send the archiving again to the peers where the memory is still live.
                 origin = nil
                 defer { origin = teller }
                 return try record(.archived, id: incoming.id)
