@@ -110,7 +110,7 @@ extension Memory {
         return memory
     }
 
-    /// Without an end that is past.
+    /// The memory without its expiry time, if that time has passed.
     func lasting(at now: String) -> Memory {
         guard let expiresAt, !Timestamp.isLater(expiresAt, than: now) else { return self }
         var memory = self
