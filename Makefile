@@ -123,7 +123,7 @@ agents: harness ## ten agents start at once on one empty directory, and store wh
 
 mcp-clients: build ## call all MCP tools with the official Python client, which is fetched by pip
 	@scripts/packages debian python3 python3-venv
-	@Tests/MCPSession/official
+	@Tests/Integration/MCPSession/official
 
 .PHONY: try-client
 try-client: build ## build a program in another package on MnemeClient, without and with TLS, and run it
@@ -131,11 +131,11 @@ try-client: build ## build a program in another package on MnemeClient, without 
 
 console: build model ## use the console in Chromium and check its accessibility; ARGUMENTS=--pictures renews those of the docs
 	@scripts/packages debian python3 python3-venv chromium fonts-inter pngquant
-	@Tests/Console/run browse.py $(ARGUMENTS)
+	@Tests/Integration/Console/run browse.py $(ARGUMENTS)
 
 console-speed: build ## time from a key to its results in the console, with 100 000 memories; ARGUMENTS=--model
 	@scripts/packages debian python3 python3-venv chromium
-	@Tests/Console/run speed.py $(ARGUMENTS)
+	@Tests/Integration/Console/run speed.py $(ARGUMENTS)
 
 .PHONY: console console-speed
 
@@ -143,7 +143,7 @@ console-speed: build ## time from a key to its results in the console, with 100 
 openapi: setup ## write docs/openapi.json from the table of routes
 	@scripts/packages debian python3
 	scripts/swift build --product mneme
-	@python3 Tests/Outside/openapi.py .build/debug/mneme --write
+	@python3 Tests/Integration/ExternalTools/openapi.py .build/debug/mneme --write
 
 try-openapi: build ## validate docs/openapi.json, generate a client from it and run that; the tools are fetched by pip
 	@scripts/packages debian python3 python3-venv
@@ -151,7 +151,7 @@ try-openapi: build ## validate docs/openapi.json, generate a client from it and 
 
 try-monitoring: build ## let Prometheus watch three nodes with the shipped alerts and dashboard, and kill two of them
 	@scripts/packages debian python3 prometheus
-	@python3 Tests/Outside/monitoring.py $(RELEASE)
+	@python3 Tests/Integration/ExternalTools/monitoring.py $(RELEASE)
 
 power: harness ## cut the power of all nodes a hundred times, and look for every acknowledged write
 	@.build/release/mneme-jepsen power $(ARGUMENTS)

@@ -1,4 +1,4 @@
 /// Times are part of the store's surface; they live in a target of their own, because clients and files have them too.
-@_exported import Intake
+@_exported import TextFormats
 /// Signatures are shared with clients in the same way.
-@_exported import Signing
+@_exported import MnemeCrypto

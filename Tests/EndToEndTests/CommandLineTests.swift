@@ -3,21 +3,22 @@ import Foundation
 import TestCertificates
 import Testing
 
-@testable import Commands
+@testable import LegacyCLI
 
 @Suite(.serialized) struct CommandLineTests {
     private static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().path + "/../.."
 
     @Test func `scripts written for the former program run unchanged`() async throws {
         let done = try await Tool.run(
-            "bash", [Self.root + "/Tests/CommandLine/run", RealCluster.executable], seconds: 900, in: Self.root)
+            "bash", [Self.root + "/Tests/Integration/CommandLine/run", RealCluster.executable], seconds: 900,
+            in: Self.root)
         #expect(done.status == 0 && done.output.hasPrefix("ok "), "\(done.output)\(done.errors)")
     }
 
     @Test func `the manual names a test that exists for each of the 33 commands`() throws {
         let manual = try String(contentsOfFile: Self.root + "/docs/command-line.md", encoding: .utf8)
         let scripts = try ["databases", "memories", "program"].map {
-            try String(contentsOfFile: Self.root + "/Tests/CommandLine/\($0).sh", encoding: .utf8)
+            try String(contentsOfFile: Self.root + "/Tests/Integration/CommandLine/\($0).sh", encoding: .utf8)
         }.joined()
         #expect(Program.former.actions.count == 33)
         for command in Program.former.actions {

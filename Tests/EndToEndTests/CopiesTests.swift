@@ -1,6 +1,8 @@
 import Client
 import ClusterTools
+import Drills
 import Foundation
+import Posix
 import Testing
 
 /// Data directories that are put back from older copies of themselves, on real nodes: whoever is behind what the others

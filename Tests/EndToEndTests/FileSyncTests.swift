@@ -2,6 +2,7 @@ import Client
 import ClusterTools
 import Foundation
 import JSON
+import Posix
 import Testing
 
 @testable import Import

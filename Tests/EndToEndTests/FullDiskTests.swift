@@ -1,6 +1,8 @@
 import Client
 import ClusterTools
+import Drills
 import Foundation
+import Posix
 import Testing
 
 /// A small file system in memory that can fill up. Mounting one takes root, so the tests ask first whether it can be done.

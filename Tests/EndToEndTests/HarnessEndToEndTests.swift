@@ -1,6 +1,7 @@
 import ClusterTools
 import Foundation
 import Harness
+import Posix
 import Testing
 
 /// The fault harness on real nodes, for a few seconds; `make chaos` takes longer.

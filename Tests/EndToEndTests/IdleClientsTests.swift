@@ -1,6 +1,7 @@
 import Client
 import ClusterTools
 import Foundation
+import Posix
 import Testing
 
 /// Clients that connect and say nothing.

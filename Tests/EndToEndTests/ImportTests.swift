@@ -4,6 +4,7 @@ import ClusterTools
 import Foundation
 import Import
 import JSON
+import Posix
 import Testing
 
 /// `mneme import` of a file as v0.6.3 leaves it, into three real nodes.

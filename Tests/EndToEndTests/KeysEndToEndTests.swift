@@ -2,6 +2,7 @@
 import Client
 import ClusterTools
 import Foundation
+import Posix
 import TestCertificates
 import Testing
 

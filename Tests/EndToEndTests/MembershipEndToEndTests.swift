@@ -1,6 +1,8 @@
 import Client
 import ClusterTools
+import Drills
 import Foundation
+import Posix
 import Testing
 
 /// Clusters of real processes that change while they run.

@@ -1,6 +1,8 @@
 import Client
 import ClusterTools
+import Drills
 import Foundation
+import Posix
 import Testing
 
 /// What a refused start leaves behind: everything. Each case breaks or misuses a directory with memories in it, reads the

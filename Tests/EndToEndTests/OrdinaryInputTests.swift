@@ -3,6 +3,7 @@ import Client
 import ClusterTools
 import Foundation
 import JSON
+import Posix
 import Testing
 
 /// The command line with what people bring: clocks of their zone, files as their editors and machines saved them.

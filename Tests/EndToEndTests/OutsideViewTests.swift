@@ -1,11 +1,12 @@
 /// Real nodes are what their OpenAPI document, their alerts and their dashboard take them for.
 import ClusterTools
 import Foundation
+import Posix
 import Testing
 
 @Suite(.serialized) struct OutsideViewTests {
     private static func run(_ script: String, _ arguments: [String] = []) async throws {
-        let path = URL(fileURLWithPath: #filePath + "/../../Outside/" + script).standardized.path
+        let path = URL(fileURLWithPath: #filePath + "/../../Integration/ExternalTools/" + script).standardized.path
         let directory = try TemporaryDirectory(prefix: "mneme-outside")
         let log = directory.path + "/output"
         let child = try ChildProcess(

@@ -3,6 +3,7 @@ import Client
 import ClusterTools
 import Foundation
 import Harness
+import Posix
 import Testing
 
 @Suite(.serialized) struct ProcessLifeTests {

@@ -1,6 +1,8 @@
 import Client
 import ClusterTools
+import Drills
 import Foundation
+import Posix
 import Testing
 
 /// Real `mneme` processes for tests: found beside the test program, stopped and removed whatever happens.

@@ -1,5 +1,6 @@
 import ClusterTools
 import Foundation
+import Posix
 import Testing
 
 /// What `mneme serve` refuses to start with, and what it says then. Nothing may be changed by a refused start.

@@ -1,6 +1,8 @@
 import Client
 import ClusterTools
+import Drills
 import Foundation
+import Posix
 import Testing
 
 /// A directory of a stopped node with three memories, and room beside it for what is restored from it.

@@ -1,6 +1,8 @@
 import Client
 import ClusterTools
+import Drills
 import Foundation
+import Posix
 import Testing
 
 /// `mneme restore` with real nodes: a new cluster that has everything, leaves its source alone, and cannot be mistaken for

@@ -1,5 +1,6 @@
 import ClusterTools
 import JSON
+import Posix
 import Testing
 
 @testable import Import

@@ -2,6 +2,7 @@ import CSQLite
 import Client
 import ClusterTools
 import Foundation
+import Posix
 import ShimState
 import Testing
 

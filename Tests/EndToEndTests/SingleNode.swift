@@ -1,6 +1,8 @@
 import Client
 import ClusterTools
+import Drills
 import Foundation
+import Posix
 import Testing
 
 /// A single real node on a directory the test chooses, with its output elsewhere: what a full disk must not swallow.

@@ -2,6 +2,7 @@ import Client
 import ClusterTools
 import Foundation
 import JSON
+import Posix
 import Testing
 
 /// What the tests of small disks and shared files ask of real nodes.

@@ -2,11 +2,12 @@ import Client
 import ClusterTools
 import Foundation
 import JSON
+import Posix
 import TestCertificates
 import Testing
 
-@testable import FormerPeer
 @testable import Import
+@testable import LegacyPeer
 
 /// `mneme sync` and `mneme sync-daemon` as programs: flags, words and exit codes.
 @Suite(.serialized) struct SyncCommandTests {

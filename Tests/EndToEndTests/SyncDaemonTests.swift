@@ -2,10 +2,11 @@ import Client
 import ClusterTools
 import Foundation
 import JSON
+import Posix
 import Testing
 
-@testable import FormerPeer
 @testable import Import
+@testable import LegacyPeer
 
 /// What v0.6.3 loses between two stores, and `mneme sync-daemon` does not.
 @Suite(.serialized) struct SyncDaemonTests {

@@ -2,10 +2,11 @@ import Client
 import ClusterTools
 import Foundation
 import JSON
+import Posix
 import Testing
 
-@testable import FormerPeer
 @testable import Import
+@testable import LegacyPeer
 
 /// One real node and one model of a v0.6.3 node, and between them a sync whose cycles happen when a test says so.
 ///

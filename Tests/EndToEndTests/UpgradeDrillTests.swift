@@ -1,5 +1,6 @@
 import ClusterTools
 import Foundation
+import Posix
 import Testing
 
 /// The drill that brings a cluster to another build, with real processes. The other build is this one behind a script, so

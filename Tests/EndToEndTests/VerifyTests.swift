@@ -1,7 +1,9 @@
 import CSQLite
 import Client
 import ClusterTools
+import Drills
 import Foundation
+import Posix
 import Testing
 
 /// `mneme cluster verify` against real nodes: equal under load, and a row that somebody changed behind a node's back named.

@@ -1,5 +1,6 @@
 import Client
 import ClusterTools
+import Drills
 import Foundation
 import JSON
 import Synchronization

@@ -2,6 +2,7 @@
 import Client
 import ClusterTools
 import Foundation
+import Posix
 import Testing
 
 final class Yard {

@@ -1,6 +1,6 @@
+import HistoryCheckers
 /// Histories from files: ours have to be whole, those of others need not.
 import JSON
-import Judges
 import Testing
 
 @testable import Harness

@@ -1,5 +1,5 @@
 /// The judge of runs on small disks finds what it is there for.
-import Judges
+import HistoryCheckers
 import Testing
 
 @testable import Harness

@@ -1,6 +1,6 @@
+import HistoryCheckers
 /// What workloads ask at the end, and what their judges make of histories as their own clients write them.
 import JSON
-import Judges
 import Testing
 
 @testable import Harness

@@ -1,6 +1,6 @@
 /// The checker itself: what it must see, and what it must not take for a fault.
 
-import ClusterChecks
+import InvariantCheckers
 import Testing
 
 @testable import RaftCore

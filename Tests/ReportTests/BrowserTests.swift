@@ -1,7 +1,7 @@
 /// Tests that open the pages in a browser.
 ///
 /// They check that scripts run to their end and react to a link. They must not pass if no browser ran.
-import Judges
+import HistoryCheckers
 import Testing
 
 @testable import Report

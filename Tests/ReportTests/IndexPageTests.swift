@@ -1,8 +1,8 @@
+import HistoryCheckers
 /// Tests of the page over several runs, as text.
 ///
 /// They cover order, escaping and links, and need no browser.
 import JSON
-import Judges
 import Testing
 
 @testable import Report

@@ -1,8 +1,8 @@
+import HistoryCheckers
 /// Tests of what the report works out from a history.
 ///
 /// They cover the spans of faults and roles, the figures per second and the choice of calls.
 import JSON
-import Judges
 import Testing
 
 @testable import Report

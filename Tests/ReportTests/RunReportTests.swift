@@ -1,8 +1,8 @@
+import HistoryCheckers
 /// Tests of the report's page as text.
 ///
 /// They check that the page has the required parts and that a run cannot inject markup. They never compare whole pages.
 import JSON
-import Judges
 import Testing
 
 @testable import Report

@@ -1,8 +1,8 @@
+import HistoryCheckers
 /// A small run for the tests of the report, with a text in every place that a run can put one.
 ///
 /// Nothing in it is random.
 import JSON
-import Judges
 import Report
 
 enum SampleRun {

@@ -1,8 +1,8 @@
 /// What the first release wrote opens, answers and replays as it did there. `Fixtures/keep-release` made the data.
 import Foundation
 import JSON
+import RaftAdapter
 import StateMachine
-import StoreMachine
 import Testing
 
 @testable import Raft

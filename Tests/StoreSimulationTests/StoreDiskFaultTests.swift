@@ -1,9 +1,9 @@
 /// Disks that fail without dying: errors at every operation, syncs that lose what they should have saved, and full disks,
 /// over the real SQLite store.
 import Raft
+import RaftAdapter
 import Simulator
 import StateMachine
-import StoreMachine
 import StoreSimulation
 import Testing
 

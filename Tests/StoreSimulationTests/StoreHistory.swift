@@ -1,9 +1,9 @@
 /// What a store must hold after each entry of a log, computed on a disk without faults, and a script of everything a node
 /// does to its store, to be cut short anywhere.
 import Raft
+import RaftAdapter
 import Simulator
 import StateMachine
-import StoreMachine
 import StoreSimulation
 import Testing
 

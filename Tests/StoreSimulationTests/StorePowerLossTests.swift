@@ -1,9 +1,9 @@
 /// Power cuts, kills and failures at every single operation of the disk, over the real SQLite store: catalogue bugs 51
 /// to 54, and the classes of rqlite #2759 and #2747.
 import Raft
+import RaftAdapter
 import Simulator
 import StateMachine
-import StoreMachine
 import StoreSimulation
 import Testing
 

@@ -1,9 +1,9 @@
 /// A snapshot on its way into the real store, with the power cut at every disk operation of the transfer and the install:
 /// the next process goes on with what is durable, and ends with the whole state.
 import Raft
+import RaftAdapter
 import Simulator
 import StateMachine
-import StoreMachine
 import StoreSimulation
 import Testing
 

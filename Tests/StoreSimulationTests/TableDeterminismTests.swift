@@ -1,8 +1,8 @@
 /// Fifty thousand commands of every type give the same store, whatever happens on the way to it.
 import Raft
+import RaftAdapter
 import Simulator
 import StateMachine
-import StoreMachine
 import StoreSimulation
 import Testing
 

@@ -4,6 +4,7 @@
 import Client
 import ClusterTools
 import Foundation
+import Posix
 
 struct ServedNode: Sendable {
     let endpoint: Endpoint

@@ -1,5 +1,5 @@
 import API
-import HTTP
+import HTTPServer
 import JSON
 import Operations
 import StateMachine

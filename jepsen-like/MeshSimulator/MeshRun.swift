@@ -1,13 +1,13 @@
+import Federation
+import HistoryCheckers
+import JSON
+import LegacyPeer
 /// Two Mneme stores and two v0.6.3 nodes on virtual time, under the title workload, with delay, outages, lost responses
 /// and rejected pushes.
 ///
 /// The Mneme stores run the product's own sender, catch-up, routes and apply. Everything happens in one task: while a
 /// request is under way, other events run inside its transport. A seed therefore repeats its schedule.
-import Exchange
-import Federation
-import FormerPeer
-import JSON
-import Judges
+import MnemeHTTPClient
 import NIOCore
 import RaftCore
 import Service

@@ -1,9 +1,9 @@
 /// The stores of a simulated mesh: Mneme's real store behind its real API, and the model of v0.6.3.
 import API
-import FormerPeer
 import Fuzzers
-import HTTP
+import HTTPServer
 import JSON
+import LegacyPeer
 import Operations
 import RaftCore
 import Synchronization

@@ -1,8 +1,8 @@
+import HistoryCheckers
 /// The page over several runs: one row each, and how recovery and unknown answers developed.
 ///
 /// It shows only figures that the caller supplies.
 import JSON
-import Judges
 
 public struct IndexPage: Sendable {
     public struct Row: Sendable {

@@ -1,8 +1,8 @@
+import HistoryCheckers
 /// The report of one run: a single HTML page that needs no network and no other file.
 ///
 /// This code does no I/O and judges nothing; it shows what the judges said.
 import JSON
-import Judges
 
 public struct RunReport: Sendable {
     /// Something else worth keeping beside the run, such as the end of a node's log.

@@ -1,4 +1,4 @@
-/// A core shows this much of itself to the checks that compare several nodes (`jepsen-like/ClusterChecks`).
+/// A core shows this much of itself to the checks that compare several nodes (`jepsen-like/Checkers/Invariants`).
 
 /// One node as the checker sees it. For a crashed node: what its disk holds.
 public struct ClusterView: Sendable {

@@ -1,2 +1,2 @@
 /// Addresses are part of the transport's surface. They are parsed in `Intake`, because requests name them too.
-@_exported import Intake
+@_exported import TextFormats

@@ -1,7 +1,7 @@
 /// One SQLite connection with its prepared statements.
 ///
 /// It is opened without SQLite's own mutex, so only one thread may use it at a time.
-import CPageSums
+import CPageChecksums
 import CSQLite
 
 final class Database {

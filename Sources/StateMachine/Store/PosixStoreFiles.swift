@@ -1,7 +1,7 @@
 /// The files of the operating system: what the store runs on.
 ///
 /// The POSIX calls of this module are here. A failed sync is never ignored, because the data may not be durable.
-import CPageSums
+import CPageChecksums
 import CSQLite
 
 #if canImport(Glibc)
@@ -15,7 +15,7 @@ import Darwin
 public struct PosixStoreFiles: StoreFiles {
     public init() {}
 
-    /// Compares every page with what was written (`CPageSums.h`). SQLite can only refuse it for want of memory.
+    /// Compares every page with what was written (`CPageChecksums.h`). SQLite can only refuse it for want of memory.
     private static let withPageSums: String? =
         mneme_page_sums_register() == SQLITE_OK ? MNEME_PAGE_SUMS_FILE_SYSTEM : nil
     public var sqliteFileSystem: String? { Self.withPageSums }

@@ -1,6 +1,7 @@
 /// Backups of real nodes, restored into real nodes.
 import Client
 import ClusterTools
+import Drills
 import Foundation
 import JSON
 import Synchronization

@@ -1,9 +1,9 @@
 /// Peers that were away, lost their teller, or will not take a thing: they have everything soon after.
 import Client
 import ClusterTools
-import FormerPeer
 import Foundation
 import JSON
+import LegacyPeer
 import Testing
 
 @Suite(.serialized) struct AbsenceFederationTests {

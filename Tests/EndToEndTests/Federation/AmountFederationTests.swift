@@ -1,9 +1,9 @@
 /// Many rows, large rows, rows of one time, and rows that one side will not take.
 import Client
 import ClusterTools
-import FormerPeer
 import Foundation
 import JSON
+import LegacyPeer
 import Testing
 
 @Suite(.serialized) struct AmountFederationTests {

@@ -1,9 +1,10 @@
 /// Stores that tell each other of the same titles while their clocks are an hour apart.
 import Client
 import ClusterTools
-import FormerPeer
 import Foundation
 import JSON
+import LegacyPeer
+import Posix
 import ShimState
 import Testing
 

@@ -1,8 +1,8 @@
 /// The ten kinds of change that v0.6.3 has, each told to a node of v0.6.3 in the form that it knows.
 import Client
 import ClusterTools
-import FormerPeer
 import JSON
+import LegacyPeer
 import Testing
 
 @Suite(.serialized) struct KindsFederationTests {

@@ -3,9 +3,9 @@
 /// Tests ask the peers themselves what they hold, and never rely on what Mneme says about them.
 import Client
 import ClusterTools
-import FormerPeer
 import Foundation
 import JSON
+import LegacyPeer
 import Testing
 
 struct Mesh {

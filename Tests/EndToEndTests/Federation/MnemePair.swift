@@ -2,6 +2,7 @@
 import Client
 import ClusterTools
 import JSON
+import Posix
 import Testing
 
 final class MnemePair {

@@ -1,9 +1,9 @@
 /// Two Mneme stores that federate lose nothing when titles are reused, and keep what a client brings back.
 import Client
 import ClusterTools
-import FormerPeer
 import Foundation
 import JSON
+import LegacyPeer
 import Testing
 
 @Suite(.serialized) struct MnemePairFederationTests {

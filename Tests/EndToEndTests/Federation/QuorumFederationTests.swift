@@ -1,8 +1,9 @@
 /// What a client sees while peers are up, slow, down or hanging: the table of v0.6.3, but never slower than it.
 import Client
 import ClusterTools
-import FormerPeer
 import JSON
+import LegacyPeer
+import Posix
 import Testing
 
 @Suite(.serialized) struct QuorumFederationTests {

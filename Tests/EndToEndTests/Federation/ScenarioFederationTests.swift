@@ -2,9 +2,10 @@
 /// and their table are in docs/federation-scenarios.md; what is lost in a mesh too is expected here as lost.
 import Client
 import ClusterTools
-import FormerPeer
 import Foundation
 import JSON
+import LegacyPeer
+import Posix
 import Testing
 
 @Suite(.serialized) struct ScenarioFederationTests {

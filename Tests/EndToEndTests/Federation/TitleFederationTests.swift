@@ -1,8 +1,8 @@
 /// Titles that are reused, renamed and swapped beside a v0.6.3 node, which merges by title and keeps no tombstones.
 import Client
 import ClusterTools
-import FormerPeer
 import JSON
+import LegacyPeer
 import Testing
 
 @Suite(.serialized) struct TitleFederationTests {

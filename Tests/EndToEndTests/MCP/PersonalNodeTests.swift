@@ -5,6 +5,7 @@ import Foundation
 import Harness
 import JSON
 import PersonalNode
+import Posix
 import Testing
 
 @testable import Import

@@ -3,6 +3,7 @@ import ClusterTools
 import Foundation
 import Harness
 import JSON
+import Posix
 import Testing
 
 @Suite(.serialized) struct RelayTests {
@@ -12,7 +13,8 @@ import Testing
 
     @Test func `all 43 tools answer on stdio and HTTP, on one node and on three`() async throws {
         try await Person.run { person in
-            let script = URL(fileURLWithPath: #filePath + "/../../../MCPSession/session.py").standardized.path
+            let script = URL(fileURLWithPath: #filePath + "/../../../Integration/MCPSession/session.py").standardized
+                .path
             let session = try ChildProcess(
                 executable: "python3", arguments: [script, RealCluster.executable, "plain"], outputPath: person.log)
             defer { session.send(SIGKILL) }

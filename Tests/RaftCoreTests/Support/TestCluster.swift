@@ -1,7 +1,7 @@
 /// A whole cluster in one value: cores, disks, a network that is just an array of messages, and `ClusterInvariants`
 /// after every event. Nothing happens by itself: a test, or `ChaosRun`, says what happens next.
 
-import ClusterChecks
+import InvariantCheckers
 import Testing
 
 @testable import RaftCore

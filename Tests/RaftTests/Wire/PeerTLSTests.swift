@@ -1,6 +1,7 @@
 /// Transports with certificates: who is let in as which node, and what new files do to connections that are open.
 import ClusterTools
 import Foundation
+import Posix
 import Raft
 import RaftTCP
 import TLS

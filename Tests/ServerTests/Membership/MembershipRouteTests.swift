@@ -3,6 +3,7 @@ import Synchronization
 import Testing
 
 @testable import Service
+@testable import TestSupport
 
 /// A cluster that remembers what it was asked and answers what a test set.
 final class ScriptedClusterService: ClusterService {

@@ -2,6 +2,7 @@
 import ClusterTools
 import Foundation
 import JSON
+import Posix
 import Synchronization
 
 public final class AgentProcess: Sendable {

@@ -6,6 +6,7 @@ import Client
 import ClusterTools
 import Foundation
 import JSON
+import Posix
 import Synchronization
 
 public final class AgentsCase: Sendable {

@@ -7,6 +7,7 @@ import Client
 import ClusterTools
 import Foundation
 import JSON
+import Posix
 import Synchronization
 
 public final class EtcdDatabase: Database {

@@ -5,6 +5,7 @@ import Client
 import ClusterTools
 import Foundation
 import JSON
+import Posix
 import Synchronization
 
 public final class MnemeDatabase: Database {

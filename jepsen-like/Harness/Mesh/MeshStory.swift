@@ -3,8 +3,8 @@
 /// It covers every kind of change that stores tell each other. It stops after a change of unknown outcome, which may
 /// still be under way.
 import Client
+import HistoryCheckers
 import JSON
-import Judges
 
 struct MeshStory {
     /// Nothing more can be done to this thing.

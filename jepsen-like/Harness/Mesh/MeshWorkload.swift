@@ -4,8 +4,8 @@
 /// memories, links, requests, standards and names through all four stores. The stores get a limited time to converge,
 /// and none is judged before it has had that time.
 import Client
+import HistoryCheckers
 import JSON
-import Judges
 
 public struct MeshWorkload: Workload {
     public let name = "mesh"

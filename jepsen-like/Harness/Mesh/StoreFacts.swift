@@ -3,8 +3,8 @@
 /// Both kinds of store yield the same text for a fact. Every row of the mesh's namespaces is included, because a row
 /// that nobody made is a finding.
 import Client
+import HistoryCheckers
 import JSON
-import Judges
 
 struct StoreFacts {
     /// How a live memory reads: the end of its title, its content and its tags.

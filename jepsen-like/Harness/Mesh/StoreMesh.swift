@@ -6,8 +6,9 @@
 import Client
 import ClusterTools
 import Foundation
+import HistoryCheckers
 import JSON
-import Judges
+import Posix
 
 public final class StoreMesh: Sendable {
     /// By place; the judge knows them by these names.

@@ -6,6 +6,7 @@ import Client
 import ClusterTools
 import Foundation
 import JSON
+import Posix
 
 public struct StrangerNemesis: Nemesis {
     public let name = "stranger"

@@ -1,6 +1,7 @@
 /// What a run with TLS adds to a cluster: certificates, and a port of the proxy for each direction of each pair.
 import Client
 import ClusterTools
+import Posix
 
 struct ClusterTLS: Sendable {
     /// From 1970 to beyond 2500, because faults set the nodes' clocks years off.

@@ -3,6 +3,7 @@ import ClusterTools
 ///
 /// It remembers which exits the harness caused, and signals only a child that it started.
 import Foundation
+import Posix
 import Synchronization
 
 public final class NodeProcess: Sendable {

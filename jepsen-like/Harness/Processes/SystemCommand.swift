@@ -3,6 +3,7 @@ import ClusterTools
 ///
 /// It is run directly, without a shell.
 import Foundation
+import Posix
 
 enum SystemCommand {
     private static let limit = Duration.seconds(20)

@@ -2,8 +2,8 @@
 ///
 /// Only one cluster runs at a time, because two would distort each other's measurements.
 import Foundation
+import HistoryCheckers
 import JSON
-import Judges
 import Report
 
 public struct Campaign: Sendable {

@@ -3,7 +3,7 @@
 ///
 /// Two in ten go from node to node; the others stay with one. They do not make up for lost time, or a cluster that was
 /// down would be hit by everything at once.
-import Judges
+import HistoryCheckers
 
 struct ClientCrew: Sendable {
     let bed: TestBed

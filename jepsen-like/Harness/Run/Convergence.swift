@@ -2,7 +2,8 @@ import ClusterTools
 /// After the last fault all nodes must come to hold the same, down to the last row.
 ///
 /// The harness waits at most half a minute for that.
-import Judges
+import HistoryCheckers
+import Posix
 
 enum Convergence {
     private static let limit = Duration.seconds(30)

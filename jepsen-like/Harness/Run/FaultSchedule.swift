@@ -1,9 +1,9 @@
+import HistoryCheckers
 /// When which fault comes, and what became of it.
 ///
 /// Faults alternate with quiet periods. Every start and end is recorded in the history with its evidence. A fault that
 /// was begun is always ended, even if the run is cut short.
 import JSON
-import Judges
 import Synchronization
 
 public final class FaultSchedule: Sendable {

@@ -1,6 +1,7 @@
 /// Why a run could not go on: the harness itself failed, or the cluster did not do what the next step needs.
 import Client
 import ClusterTools
+import Posix
 
 public struct HarnessError: Error, Sendable, CustomStringConvertible {
     public var description: String

@@ -1,9 +1,9 @@
+import HistoryCheckers
 /// Judges the harness: whether this run could have found anything.
 ///
 /// It checks what no history checker does: every requested fault is proven, every node was read at the end, every final
 /// question was answered, and the time stamps are those of requests that went over a wire.
 import JSON
-import Judges
 
 enum HarnessJudge {
     /// Less than any answer through a socket takes.

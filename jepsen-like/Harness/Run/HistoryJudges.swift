@@ -1,8 +1,8 @@
+import HistoryCheckers
 /// Everything that can be judged from a history alone: after a run, and again from its file.
 ///
 /// None of these judges needs a cluster.
 import JSON
-import Judges
 
 public struct HistoryJudges: Sendable {
     let workload: any Workload

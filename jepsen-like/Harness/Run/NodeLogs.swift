@@ -2,7 +2,7 @@
 ///
 /// A node that ended by itself fails the run, unless a fault explains it.
 import Foundation
-import Judges
+import HistoryCheckers
 
 enum NodeLogs {
     private static let words = [

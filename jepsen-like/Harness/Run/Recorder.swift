@@ -3,8 +3,8 @@
 /// An event is stamped, by the run's single clock, at the moment it takes its place in the order. The file is written
 /// at least every 100 ms, so that an interrupted run leaves what it saw.
 import Foundation
+import HistoryCheckers
 import JSON
-import Judges
 import Synchronization
 
 public final class Recorder: Sendable {

@@ -3,8 +3,8 @@ import ClusterTools
 ///
 /// Nothing is left behind, whatever happens. A run does not pass if something could not be checked.
 import Foundation
+import HistoryCheckers
 import JSON
-import Judges
 import Report
 
 public struct RunResult: Sendable {

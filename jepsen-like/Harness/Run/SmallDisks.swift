@@ -4,8 +4,8 @@
 /// the database, so that the ratio stays the same however long the run is.
 import Client
 import Foundation
+import HistoryCheckers
 import JSON
-import Judges
 import ShimState
 
 struct SmallDisks: Sendable {

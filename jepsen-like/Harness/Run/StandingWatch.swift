@@ -1,9 +1,9 @@
+import HistoryCheckers
 /// Looks at every node several times a second while a run goes, for the leader strip of the report, and compares what
 /// nodes hold whenever two are seen at one index.
 ///
 /// It waits at most a second for a node's answer.
 import JSON
-import Judges
 import Synchronization
 
 public final class StandingWatch: Sendable {

@@ -1,8 +1,8 @@
+import HistoryCheckers
 /// Everything that the parts of one run share.
 ///
 /// It also tells them when the run is over. A test bed serves only one run.
 import JSON
-import Judges
 import Synchronization
 
 public final class TestBed: Sendable {

@@ -3,8 +3,8 @@
 /// After an operation of unknown outcome the client takes a new process number, because that operation may still be
 /// under way. It never retries by itself.
 import Client
+import HistoryCheckers
 import JSON
-import Judges
 
 public struct Worker: Sendable {
     public let bed: TestBed

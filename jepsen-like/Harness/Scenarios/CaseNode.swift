@@ -3,8 +3,8 @@
 /// Each request is recorded in the history and has its own connection, so that two can be under way at once. A write is
 /// repeated only on request.
 import Client
+import HistoryCheckers
 import JSON
-import Judges
 
 struct CaseNode: Sendable {
     /// Longer than any node takes to say that it cannot.

@@ -1,9 +1,10 @@
 import ClusterTools
+import HistoryCheckers
 /// Plays one named case on a cluster of its own.
 ///
 /// A case fails if its nodes differ afterwards. Nothing is left behind but the evidence of a failed case.
 import JSON
-import Judges
+import Posix
 
 public struct CaseResult: Sendable {
     public var number: String

@@ -4,8 +4,8 @@
 /// There are four stories, each played by one client on its own data. None waits for a memory to expire: the lifetime
 /// is read from the memory, whatever the clocks say.
 import Client
+import HistoryCheckers
 import JSON
-import Judges
 
 public struct ApprovalsWorkload: Workload {
     public let name = "approvals"

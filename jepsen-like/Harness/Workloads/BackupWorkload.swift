@@ -3,8 +3,8 @@
 /// An export is judged as a read of the whole set. At the end the last one is taken in by a node that knows nothing,
 /// and has to be what was exported. That extra node is always stopped afterwards.
 import Client
+import HistoryCheckers
 import JSON
-import Judges
 
 public struct BackupWorkload: Workload {
     public let name = "backup"

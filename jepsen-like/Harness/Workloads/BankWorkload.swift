@@ -4,8 +4,8 @@
 /// ended. Now and then one is sent again long after its end was known, through any node, and has to get the same
 /// answer. A transfer begins only if the balances that it read allow it.
 import Client
+import HistoryCheckers
 import JSON
-import Judges
 
 public struct BankWorkload: Workload {
     public let name = "bank"

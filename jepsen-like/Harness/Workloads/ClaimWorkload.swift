@@ -1,9 +1,9 @@
+import HistoryCheckers
 /// Claims on tasks: of all agents that want one, one gets it, until it gives it back.
 ///
 /// A claim is a register that holds its owner; taking it is a conditional write of a free one. A client gives back only
 /// a claim that it is sure to hold.
 import JSON
-import Judges
 
 public struct ClaimWorkload: Workload {
     public let name = "claims"

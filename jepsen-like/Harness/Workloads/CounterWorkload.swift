@@ -1,8 +1,8 @@
+import HistoryCheckers
 /// Counters that everybody adds to: an addition counts once, whoever made it and whatever became of its answer.
 ///
 /// Additions are conditional writes.
 import JSON
-import Judges
 
 public struct CounterWorkload: Workload {
     public let name = "counter"

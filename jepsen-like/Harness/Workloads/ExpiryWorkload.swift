@@ -2,8 +2,8 @@
 ///
 /// Lifetimes are a few seconds, so the clocks must be right. Use other workloads with clock faults.
 import Client
+import HistoryCheckers
 import JSON
-import Judges
 
 public struct ExpiryWorkload: Workload {
     public let name = "expiry"

@@ -2,8 +2,8 @@
 ///
 /// An agent may vote twice, or after the decision, but only on something that was proposed.
 import Client
+import HistoryCheckers
 import JSON
-import Judges
 
 public struct GovernanceWorkload: Workload {
     public let name = "governance"

@@ -1,8 +1,8 @@
+import HistoryCheckers
 /// A listener for webhooks that notes every delivery in the history and answers 200.
 ///
 /// It answers only after the event is recorded.
 import JSON
-import Judges
 import NIOCore
 import NIOHTTP1
 import NIOPosix

@@ -1,7 +1,7 @@
 /// A key is made, used and ended, and after each answer every node is asked at once, while some may not have heard yet.
 import Client
+import HistoryCheckers
 import JSON
-import Judges
 
 public struct KeysWorkload: Workload {
     public let name = "keys"

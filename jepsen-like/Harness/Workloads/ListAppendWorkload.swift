@@ -1,9 +1,9 @@
+import HistoryCheckers
 /// Transactions over lists: each appends to some and reads others, all or nothing.
 ///
 /// Four lists live in one register, and a transaction is a conditional write of that register: it holds only if
 /// nobody else has changed it since it was read. The reads of a failed attempt are never reported.
 import JSON
-import Judges
 
 public struct ListAppendWorkload: Workload {
     public let name = "list-append"

@@ -5,8 +5,8 @@
 /// waits to be collected: they have a new life. The workload tracks each memory's promised life and the latest expiry
 /// that anybody has seen. It never shortens a life on purpose once others know the memory.
 import Client
+import HistoryCheckers
 import JSON
-import Judges
 
 public struct LivesWorkload: Workload {
     public let name = "lives"

@@ -6,8 +6,8 @@
 import Client
 import ClusterTools
 import Drills
+import HistoryCheckers
 import JSON
-import Judges
 
 public struct MeaningWorkload: Workload {
     public let name = "meaning"

@@ -5,8 +5,8 @@
 /// third of all share; asked for within a namespace or a tag of one memory, it has to lead to that one, however many
 /// others have it. Each memory is also a register, so every write that is compared later must be conditional.
 import Client
+import HistoryCheckers
 import JSON
-import Judges
 
 public struct MemoryWorkload: Workload {
     public let name = "memories"

@@ -3,8 +3,8 @@
 /// The memories that hold the policies were stored for three seconds. One is then left alone, the other is stored again
 /// and changed all the time. The policies stay, until somebody ends them. The workload never approves anything.
 import Client
+import HistoryCheckers
 import JSON
-import Judges
 
 public struct PoliciesWorkload: Workload {
     public let name = "policies"

@@ -1,9 +1,9 @@
+import HistoryCheckers
 /// Registers that are read, written and compared-and-set by everybody: the plainest question about linearizability.
 ///
 /// Keys live for about two hundred operations, so that each can be searched as a whole. Every written value is unique,
 /// so a read shows which write it saw.
 import JSON
-import Judges
 
 public struct RegisterWorkload: Workload {
     public let name: String

@@ -1,7 +1,7 @@
 /// A tenant may write in one subtree and read one namespace more. Its neighbour's name begins like its own.
 import Client
+import HistoryCheckers
 import JSON
-import Judges
 
 public struct RightsWorkload: Workload {
     public let name = "rights"

@@ -2,8 +2,8 @@
 ///
 /// Each client tells one `RulesStory` after the other. A story ends early when no node says what became of a request.
 import Client
+import HistoryCheckers
 import JSON
-import Judges
 
 public struct RulesWorkload: Workload {
     public let name = "rules"

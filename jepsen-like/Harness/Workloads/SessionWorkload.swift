@@ -1,8 +1,8 @@
+import HistoryCheckers
 /// Clients that go from node to node and must never see the past again.
 ///
 /// Every written value is unique, so a read shows which write it saw.
 import JSON
-import Judges
 
 public struct SessionWorkload: Workload {
     public let name = "sessions"

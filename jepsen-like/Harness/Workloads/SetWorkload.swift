@@ -1,9 +1,9 @@
+import HistoryCheckers
 /// Sets to which everybody adds: nothing that was acknowledged may ever be missing.
 ///
 /// In Mneme an element is a memory, so that this asks lists of memories as well. Each set stays small enough to be read
 /// as a whole.
 import JSON
-import Judges
 
 public struct SetWorkload: Workload {
     public let name = "set"

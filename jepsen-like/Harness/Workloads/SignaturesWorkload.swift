@@ -1,9 +1,9 @@
 /// An agent registers a public key, signs, forges, changes and revokes, each time through any node.
 import Client
-import Intake
+import HistoryCheckers
 import JSON
-import Judges
-import Signing
+import MnemeCrypto
+import TextFormats
 
 public struct SignaturesWorkload: Workload {
     public let name = "signatures"

@@ -3,8 +3,8 @@
 /// Mneme tells them by webhooks, at least once each. Two receivers subscribe before the first write. A repeat under the
 /// same delivery number does not count as a second event.
 import Client
+import HistoryCheckers
 import JSON
-import Judges
 
 public struct WatchWorkload: Workload {
     public let name = "watch"

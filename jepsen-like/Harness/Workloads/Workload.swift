@@ -1,7 +1,7 @@
 /// What clients do during a run, and who judges it.
 ///
 /// A workload keeps all its state in the database and on the test bed.
-import Judges
+import HistoryCheckers
 
 public protocol Workload: Sendable {
     var name: String { get }

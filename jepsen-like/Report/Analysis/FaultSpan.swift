@@ -1,8 +1,8 @@
+import HistoryCheckers
 /// A fault from its beginning to its end.
 ///
 /// A fault that the injector never undid has no end.
 import JSON
-import Judges
 
 struct FaultSpan: Sendable {
     /// `partition`, `kill`, `pause` …

@@ -1,8 +1,8 @@
+import HistoryCheckers
 /// What one node took itself for, and for how long.
 ///
 /// A node is no longer shown as the current leader once a later term has its own.
 import JSON
-import Judges
 
 struct RoleSpan: Sendable {
     /// A leader of an earlier term: cut off and not yet aware of it, or not heard from since.

@@ -1,8 +1,8 @@
+import HistoryCheckers
 /// What a report says of a run, worked out once.
 ///
 /// It holds the calls, the time that they span, and the call of each event.
 import JSON
-import Judges
 
 struct RunAnalysis: Sendable {
     let calls: [Call]

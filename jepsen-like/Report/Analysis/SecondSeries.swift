@@ -2,7 +2,7 @@
 ///
 /// An operation belongs to the second in which it began, so that all charts agree on where it is. Durations count only
 /// for operations that succeeded.
-import Judges
+import HistoryCheckers
 
 struct SecondSeries: Sendable {
     /// On the clock of the run.

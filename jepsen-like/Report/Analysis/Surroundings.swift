@@ -1,7 +1,7 @@
 /// The calls that one needs to see beside those that a violation names.
 ///
 /// The named calls are always included.
-import Judges
+import HistoryCheckers
 
 enum Surroundings {
     /// Calls on the same thing shortly before and after each named one, and those before it whose end nobody knows:

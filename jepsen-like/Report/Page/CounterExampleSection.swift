@@ -1,8 +1,8 @@
+import HistoryCheckers
 /// For each violation the calls that contradict each other, among their neighbours.
 ///
 /// A neighbour must never look like one of the calls that the judge named.
 import JSON
-import Judges
 
 struct CounterExampleSection {
     let findings: FindingList

@@ -1,7 +1,7 @@
 /// Every finding of every judge, with the calls that belong to it and its address on the page.
 ///
 /// The judges are ordered and the violations numbered here.
-import Judges
+import HistoryCheckers
 
 struct FindingList: Sendable {
     struct Entry: Sendable {

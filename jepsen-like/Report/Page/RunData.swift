@@ -1,9 +1,9 @@
+import HistoryCheckers
 /// The JSON that the page draws its charts from.
 ///
 /// Times are microseconds on the clock of the run. Calls are stored by column, which takes a third of the size, and
 /// repeated texts are stored once. Values are texts, because a number could lose digits in a double.
 import JSON
-import Judges
 
 struct RunData {
     let run: RunAnalysis

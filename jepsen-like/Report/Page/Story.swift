@@ -1,8 +1,8 @@
+import HistoryCheckers
 /// The run in two sentences, for somebody who knows nothing about it.
 ///
 /// A run that left a question open is never called good.
 import JSON
-import Judges
 
 struct Story {
     let header: JSONObject

@@ -1,8 +1,8 @@
+import HistoryCheckers
 /// The table of verdicts: every judge, what it promises, what it looked at and what it found.
 ///
 /// A colour always comes with the word that it stands for.
 import JSON
-import Judges
 
 struct VerdictSection {
     let findings: FindingList

@@ -1,4 +1,4 @@
-import ClusterChecks
+import InvariantCheckers
 import Raft
 
 /// Looks at a node after every turn of its core and remembers what must never change over all of them.

@@ -1,5 +1,5 @@
-import Checkers
 import Raft
+import SimulationCheckers
 
 /// The one log of a run: whatever is applied first at an index is what every node must apply there (invariant 17).
 ///

@@ -1,5 +1,5 @@
-import Checkers
 import Raft
+import SimulationCheckers
 
 /// The bytes of the register machine's commands and outcomes.
 ///

@@ -1,5 +1,5 @@
-import Checkers
 import Raft
+import SimulationCheckers
 
 /// The state machine of the simulator: registers, lists and exactly-once sessions over a few keys, made for speed.
 ///

@@ -1,5 +1,5 @@
-import Checkers
 import Raft
+import SimulationCheckers
 
 /// The register machine's state as one run of bytes, for snapshots.
 ///

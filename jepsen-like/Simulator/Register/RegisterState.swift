@@ -1,5 +1,5 @@
-import Checkers
 import Raft
+import SimulationCheckers
 
 /// Everything the register machine replicates: keys, sessions, the last configuration, and a digest of how it came to
 /// be.

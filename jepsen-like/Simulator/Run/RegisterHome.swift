@@ -1,5 +1,5 @@
-import Checkers
 import Raft
+import SimulationCheckers
 
 /// Where the register machine of one node outlives its process.
 final class RegisterHome: MachineHome {

@@ -1,5 +1,5 @@
-import Checkers
 import Raft
+import SimulationCheckers
 
 /// What the clients of the run need.
 extension Simulation: WorkloadCluster {

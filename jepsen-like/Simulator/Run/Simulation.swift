@@ -1,5 +1,5 @@
-import Checkers
 import Raft
+import SimulationCheckers
 
 /// One run of one plan: faults until everything asked is answered, then a healed quorum that has to get on without the
 /// rest.

@@ -1,5 +1,5 @@
-import Checkers
 import Raft
+import SimulationCheckers
 
 /// What a scenario plays on: a cluster, clients that wait for their answers, and the history they leave.
 ///

@@ -1,7 +1,7 @@
 import Raft
+import RaftAdapter
 import Simulator
 import StateMachine
-import StoreMachine
 
 /// The product's own store on the disk of a simulated node: SQLite, its write-ahead file, generations and snapshots,
 /// all of it subject to that disk's faults and power cuts.

@@ -1,6 +1,6 @@
 import Raft
+import RaftAdapter
 import Simulator
-import StoreMachine
 
 /// What every node applied, by index: one truth for all, against which a store is held at the end.
 ///

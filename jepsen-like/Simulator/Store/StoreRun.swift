@@ -1,7 +1,7 @@
 import Raft
+import RaftAdapter
 import Simulator
 import StateMachine
-import StoreMachine
 
 /// One seed of the storage profile: a cluster of whole nodes over the real SQLite store, with crashes, power cuts and
 /// failing disks under a stream of writes; then a calm, in which all must become equal and sound.

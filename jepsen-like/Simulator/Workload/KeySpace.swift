@@ -1,5 +1,5 @@
-import Checkers
 import Raft
+import SimulationCheckers
 
 /// Which keys are in use, and when a key has seen enough.
 ///

@@ -1,5 +1,5 @@
-import Checkers
 import Raft
+import SimulationCheckers
 
 /// One client: a plain state machine that says what it wants next and hears what became of it.
 ///

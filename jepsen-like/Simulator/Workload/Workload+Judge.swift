@@ -1,5 +1,5 @@
-import Checkers
 import Raft
+import SimulationCheckers
 
 /// The judgement at the end of a run: every checker over the same history.
 ///

@@ -1,5 +1,5 @@
-import Checkers
 import Raft
+import SimulationCheckers
 
 /// What the clients of a run need from whoever runs the nodes.
 ///

@@ -1,5 +1,5 @@
-import Checkers
 import Raft
+import SimulationCheckers
 
 /// How much the clients of one run ask, of what, and how often.
 ///

@@ -1,7 +1,7 @@
 import Raft
+import RaftAdapter
 import Simulator
 import StateMachine
-import StoreMachine
 
 /// One store as people use it while clocks are wrong: lives that they set, policies, actions that wait, requests that
 /// are repeated; and a judge that remembers what each of them was promised.

@@ -1,0 +1,76 @@
+/// Memories as lines of text, in the shapes that existing scripts read.
+///
+/// The formats are those of v0.6.3. Only recall uses colour, and only on a terminal.
+import Client
+import JSON
+import TextFormats
+
+public struct MemoryText: Sendable {
+    private static let recallContentCharactersMax = 200
+
+    /// Seconds since 1970, for ages.
+    public let now: Int64
+    public let usesColor: Bool
+
+    public init(now: Int64, usesColor: Bool) {
+        self.now = now
+        self.usesColor = usesColor
+    }
+
+    /// One line of `list` and `search`.
+    public func line(_ memory: MemoryRecord) -> String {
+        let facts = "p=\(memory.priority), ns=\(memory.namespace), \(age(memory.updatedAt))"
+        return "[\(memory.tier)/\(MemoryText.shortID(memory.id))] \(memory.title) (\(facts))".escapedLine
+    }
+
+    /// The two lines of a recall hit.
+    public func recallLines(_ memory: MemoryRecord) -> String {
+        let tier = color(memory.tier, code: MemoryText.tierColors[memory.tier])
+        var facts = "ns=\(color(memory.namespace, code: 96)), \(memory.accessCount)x, \(age(memory.updatedAt))"
+        if memory.confidence < 1 {
+            let percent = Int((memory.confidence * 100).rounded())
+            facts += " conf=\(percent)%"
+        }
+        let score = Console.fixed(memory.score ?? 0, decimals: 2)
+        let content = memory.snippet ?? String(memory.content.prefix(MemoryText.recallContentCharactersMax))
+        // Scripts get the lines of the content. They are indented, so that none can pass for another hit.
+        let lines = content.escapedBlock.split(separator: "\n", omittingEmptySubsequences: false)
+        let excerpt = usesColor ? content.escapedLine : lines.joined(separator: "\n  ")
+        return "[\(tier)/\(color(MemoryText.shortID(memory.id), code: 2))] \(color(memory.title, code: 1)) "
+            + "\(bar(memory.priority)) score=\(score) (\(facts))\n  \(excerpt)"
+    }
+
+    package static let tierColors = ["short": 91, "mid": 93, "long": 92]
+
+    package func bar(_ priority: Int) -> String {
+        let filled = min(10, max(1, priority))
+        let cells = String(repeating: "█", count: filled) + String(repeating: "░", count: 10 - filled)
+        return color(cells, code: priority >= 8 ? 92 : priority >= 5 ? 93 : 91)
+    }
+
+    /// Escapes the text, and colours it on a terminal.
+    package func color(_ text: String, code: Int?) -> String {
+        guard usesColor, let code else { return text.escapedLine }
+        return "\u{1b}[\(code)m\(text.escapedLine)\u{1b}[0m"
+    }
+
+    package func age(_ timestamp: String) -> String {
+        guard let then = Timestamp.instant(timestamp)?.seconds else { return timestamp.escapedLine }
+        let seconds = max(0, now - then)
+        if seconds < 60 { return "just now" }
+        if seconds < 3600 { return "\(seconds / 60)m ago" }
+        if seconds < 86_400 { return "\(seconds / 3600)h ago" }
+        let days = seconds / 86_400
+        return days < 30 ? "\(days)d ago" : "\(days / 30)mo ago"
+    }
+
+    /// The first 8 bytes of an id, never half a character.
+    public static func shortID(_ id: String) -> String {
+        var text = ""
+        for character in id {
+            guard text.utf8.count + character.utf8.count <= 8 else { break }
+            text.append(character)
+        }
+        return text
+    }
+}

@@ -1,0 +1,112 @@
+/// `mneme sync-daemon`: keeps a cluster and nodes of v0.6.3 at the same rows, through the public routes of both.
+///
+/// Each peer has its own loop, so a slow or failing peer neither delays the others nor ends the daemon.
+import Client
+import ClusterTools
+import Posix
+import TLS
+
+public struct SyncDaemon: Sendable {
+    public struct Options: Sendable {
+        public var peers: [SyncPeer]
+        /// The addresses of the cluster's nodes.
+        public var endpoints: [Endpoint]
+        public var clusterAPIKey: String?
+        /// The API key that is sent to the peers.
+        public var apiKey: String?
+        /// Names the daemon to both sides; one that stays the same keeps the peers' tables of clocks short.
+        public var agentID = "mneme-sync"
+        public var interval: Duration = .seconds(2)
+        public var batchSize = 500
+        public var stateFile: String
+        /// The pause between two full passes over all rows.
+        public var wholePause: Duration = .seconds(30)
+        public var certificateFile: String?
+        public var keyFile: String?
+        public var authorityFile: String?
+        public var verifiesServers = true
+
+        public init(peers: [SyncPeer], endpoints: [Endpoint], stateFile: String) {
+            self.peers = peers
+            self.endpoints = endpoints
+            self.stateFile = stateFile
+        }
+    }
+
+    private let options: Options
+    private let log: @Sendable (String) -> Void
+    private let ledger: SyncLedger
+    private let tls: TLSContext
+    private let client: MemoryClient
+
+    /// - Throws: when the state file or a certificate cannot be used.
+    public init(_ options: Options, log: @escaping @Sendable (String) -> Void) throws(ToolError) {
+        guard options.verifiesServers || options.certificateFile != nil else {
+            throw ToolError("--insecure-skip-server-verify needs --client-cert and --client-key")
+        }
+        self.options = options
+        self.log = log
+        do throws(TLSError) {
+            tls = try TLSContext.client(
+                authorityFile: options.authorityFile, certificateFile: options.certificateFile,
+                keyFile: options.keyFile, verifiesServer: options.verifiesServers)
+        } catch {
+            throw ToolError("\(error)")
+        }
+        ledger = try SyncLedger(path: options.stateFile)
+        client = MemoryClient(
+            endpoints: options.endpoints,
+            options: ClientOptions(
+                agentID: options.agentID, apiKey: options.clusterAPIKey,
+                limits: HTTPConnection.Limits(responseBytesMax: 1 << 30)))
+    }
+
+    /// Syncs with all peers until the task is cancelled.
+    public func run() async {
+        await withTaskGroup { group in
+            for peer in options.peers { group.addTask { await run(peer) } }
+        }
+    }
+
+    private func run(_ peer: SyncPeer) async {
+        let connection = connection(to: peer)
+        // A request that waits for a peer does not hear of the cancellation, but of the end of its connection.
+        await withTaskCancellationHandler {
+            await run(peer, sync(with: peer, over: connection))
+        } onCancel: {
+            Task { await connection.close() }
+        }
+        await connection.close()
+    }
+
+    private func run(_ peer: SyncPeer, _ sync: PeerSync) async {
+        var sync = sync
+        var trouble: String?
+        while !Task.isCancelled {
+            do throws(ToolError) {
+                let result = try await sync.cycle()
+                if trouble != nil { log("\(peer): works again") }
+                trouble = nil
+                if result.pulled + result.pushed > 0 {
+                    log("\(peer): pulled \(result.pulled), pushed \(result.pushed)")
+                }
+            } catch {
+                // The same words every two seconds would hide all others.
+                if !Task.isCancelled, trouble != error.description { log("\(peer): \(error)") }
+                trouble = error.description
+            }
+            do { try await Task.sleep(for: options.interval) } catch { break }
+        }
+    }
+
+    func connection(to peer: SyncPeer) -> PeerLine {
+        PeerLine(peer, tls: tls, agentID: options.agentID, apiKey: options.apiKey)
+    }
+
+    func sync(with peer: SyncPeer, over connection: PeerLine) -> PeerSync {
+        let log = log
+        return PeerSync(peer, options: options, client: client, ledger: ledger, connection: connection) {
+            log("\(peer): \($0)")
+        }
+    }
+}

@@ -1,0 +1,107 @@
+/// The state file that records which version of each memory was exchanged, so that a restart sends nothing twice.
+///
+/// It holds no times: a row is new if its version is not recorded, whatever any clock says. That also keeps a deleted
+/// row from coming back, since the other side's copy is already known. Progress is kept per cluster and peer address. A
+/// row is recorded only after its receiver has answered, or a crash could lose it.
+import ClusterTools
+import Posix
+
+actor SyncLedger {
+    /// Whose version of a memory is meant.
+    enum Side {
+        case peer
+        case cluster
+
+        fileprivate var own: String { self == .peer ? "theirs" : "ours" }
+        fileprivate var other: String { self == .peer ? "ours" : "theirs" }
+    }
+    /// The cluster and one peer.
+    struct Line: Hashable, Sendable { fileprivate let number: Int64 }
+
+    /// "mnes" as a number: says whose file it is.
+    private static let applicationID: Int64 = 0x6D6E_6573
+    private let file: SQLiteFile
+    /// The oldest time of what came into the cluster since its rows were last read for a line.
+    private var earliest: [Line: Int64] = [:]
+
+    init(path: String) throws(ToolError) {
+        file = try SQLiteFile(path, .create)
+        let isNew = try file.number("SELECT count(*) FROM sqlite_schema") == 0
+        let owner = try file.number("PRAGMA application_id")
+        guard isNew || owner == Self.applicationID else {
+            throw ToolError("\(path) is no state file of sync-daemon")
+        }
+        try file.execute(
+            """
+            PRAGMA application_id = \(Self.applicationID);
+            CREATE TABLE IF NOT EXISTS lines (
+                number INTEGER PRIMARY KEY, cluster TEXT NOT NULL, peer TEXT NOT NULL, UNIQUE (cluster, peer));
+            CREATE TABLE IF NOT EXISTS exchanged (
+                line INTEGER NOT NULL, place INTEGER NOT NULL, theirs INTEGER, ours INTEGER, PRIMARY KEY (line, place)
+            ) WITHOUT ROWID;
+            """)
+    }
+
+    func line(cluster: String, peer: SyncPeer) throws(ToolError) -> Line {
+        let key: [SQLiteFile.Value] = [.text(cluster), .text(peer.description)]
+        try file.run("INSERT OR IGNORE INTO lines (cluster, peer) VALUES (?1, ?2)", key)
+        guard let number = try file.number("SELECT number FROM lines WHERE cluster = ?1 AND peer = ?2", key) else {
+            throw ToolError("\(file.path) does not keep what was written")
+        }
+        let line = Line(number: number)
+        if earliest[line] == nil { earliest[line] = .max }
+        return line
+    }
+
+    /// Which of one side's rows the other side does not know. What it knows is noted on the way.
+    func news(among rows: [SharedRow], of side: Side, _ line: Line) throws(ToolError) -> [SharedRow] {
+        var news: [SharedRow] = []
+        var known: [SharedRow] = []
+        for row in rows {
+            let key: [SQLiteFile.Value] = [.integer(line.number), .integer(row.place)]
+            let versions = try file.rows(
+                "SELECT \(side.own), \(side.other) FROM exchanged WHERE line = ?1 AND place = ?2", key
+            ) { ($0.integer(0), $0.integer(1)) }.first
+            if versions?.0 == row.version { continue }
+            if versions?.1 == row.version { known.append(row) } else { news.append(row) }
+        }
+        if !known.isEmpty {
+            try file.transaction { () throws(ToolError) in
+                for row in known { try note(row, of: side, line, otherIsOpen: false) }
+            }
+        }
+        return news
+    }
+
+    /// Records that the other side accepted these rows.
+    func wentOver(_ rows: [SharedRow], of side: Side, _ line: Line) throws(ToolError) {
+        guard !rows.isEmpty else { return }
+        try file.transaction { () throws(ToolError) in
+            // The cluster may have a later version than the peer shows now, and have told it before: it is told again. Not
+            // the other way as well, or two versions that cannot be merged would be exchanged for ever.
+            for row in rows { try note(row, of: side, line, otherIsOpen: side == .peer) }
+        }
+        guard side == .peer, let oldest = rows.compactMap(\.changedAt).min() else { return }
+        for line in earliest.keys { hasNews(since: oldest, line) }
+    }
+
+    private func note(
+        _ row: SharedRow, of side: Side, _ line: Line, otherIsOpen: Bool
+    ) throws(ToolError) {
+        try file.run(
+            """
+            INSERT INTO exchanged (line, place, \(side.own)) VALUES (?1, ?2, ?3)
+            ON CONFLICT DO UPDATE SET \(side.own) = ?3\(otherIsOpen ? ", \(side.other) = NULL" : "")
+            """, [.integer(line.number), .integer(row.place), .integer(row.version)])
+    }
+
+    // MARK: what came late into the cluster
+
+    func hasNews(since time: Int64, _ line: Line) { earliest[line] = min(earliest[line] ?? .max, time) }
+
+    /// - Returns: the time from which the cluster's rows have to be read again for this line; `max`: from none.
+    func takeEarliest(_ line: Line) -> Int64 {
+        defer { earliest[line] = .max }
+        return earliest[line] ?? .max
+    }
+}

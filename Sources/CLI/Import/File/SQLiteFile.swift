@@ -1,0 +1,136 @@
+/// A minimal connection to a SQLite file, with its prepared statements.
+///
+/// It is not thread-safe, so its owner must serialise access.
+import CSQLite
+import ClusterTools
+import Posix
+
+final class SQLiteFile {
+    enum Value {
+        case integer(Int64)
+        case real(Double)
+        case text(String)
+        case null
+    }
+    enum Mode {
+        case read
+        case write
+        case create
+
+        fileprivate var flags: Int32 {
+            switch self {
+            case .read: SQLITE_OPEN_READONLY
+            case .write: SQLITE_OPEN_READWRITE
+            case .create: SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE
+            }
+        }
+    }
+    /// How long to wait for a lock that another process holds.
+    private static let patienceMilliseconds: Int32 = 10_000
+
+    let path: String
+    private let handle: OpaquePointer
+    private var statements: [String: OpaquePointer] = [:]
+
+    init(_ path: String, _ mode: Mode) throws(ToolError) {
+        self.path = path
+        var opened: OpaquePointer?
+        let code = sqlite3_open_v2(path, &opened, mode.flags | SQLITE_OPEN_NOMUTEX, nil)
+        guard let opened else { throw ToolError("cannot open \(path): out of memory") }
+        handle = opened
+        guard code == SQLITE_OK else {
+            // Closing is up to `deinit`, which runs as everything was set.
+            throw failure("open")
+        }
+        sqlite3_busy_timeout(opened, Self.patienceMilliseconds)
+    }
+
+    deinit {
+        for statement in statements.values { sqlite3_finalize(statement) }
+        sqlite3_close_v2(handle)
+    }
+
+    /// Several statements without values.
+    func execute(_ sql: String) throws(ToolError) {
+        guard sqlite3_exec(handle, sql, nil, nil, nil) == SQLITE_OK else { throw failure("change") }
+    }
+
+    /// One statement that answers no rows.
+    func run(_ sql: String, _ values: [Value] = []) throws(ToolError) { _ = try rows(sql, values) { _ in () } }
+
+    func number(_ sql: String, _ values: [Value] = []) throws(ToolError) -> Int64? {
+        try rows(sql, values) { $0.integer(0) }.first ?? nil
+    }
+
+    func rows<Result>(
+        _ sql: String, _ values: [Value] = [], _ read: (Row) -> Result
+    ) throws(ToolError) -> [Result] {
+        let statement = try prepared(sql)
+        defer {
+            sqlite3_reset(statement)
+            sqlite3_clear_bindings(statement)
+        }
+        for (place, value) in values.enumerated() { Self.bind(value, to: statement, Int32(place + 1)) }
+        var found: [Result] = []
+        while true {
+            switch sqlite3_step(statement) {
+            case SQLITE_ROW: found.append(read(Row(statement: statement)))
+            case SQLITE_DONE: return found
+            default: throw failure("use")
+            }
+        }
+    }
+
+    /// All of `body` or nothing of it; other processes wait meanwhile.
+    func transaction<Result>(
+        _ body: () throws(ToolError) -> Result
+    ) throws(ToolError) -> Result {
+        try execute("BEGIN IMMEDIATE")
+        do throws(ToolError) {
+            let result = try body()
+            try execute("COMMIT")
+            return result
+        } catch {
+            // SQLite itself may have ended it already, and closing the file would do so too.
+            sqlite3_exec(handle, "ROLLBACK", nil, nil, nil)
+            throw error
+        }
+    }
+
+    struct Row {
+        fileprivate let statement: OpaquePointer
+
+        func integer(_ column: Int32) -> Int64? {
+            sqlite3_column_type(statement, column) == SQLITE_NULL ? nil : sqlite3_column_int64(statement, column)
+        }
+        func text(_ column: Int32) -> String? {
+            guard let bytes = sqlite3_column_text(statement, column) else { return nil }
+            let count = Int(sqlite3_column_bytes(statement, column))
+            return String(decoding: UnsafeBufferPointer(start: bytes, count: count), as: UTF8.self)
+        }
+    }
+
+    private static func bind(_ value: Value, to statement: OpaquePointer, _ place: Int32) {
+        switch value {
+        case .integer(let number): sqlite3_bind_int64(statement, place, number)
+        case .real(let number): sqlite3_bind_double(statement, place, number)
+        case .text(let text):
+            sqlite3_bind_text(statement, place, text, Int32(text.utf8.count), mneme_sqlite_transient())
+        case .null: sqlite3_bind_null(statement, place)
+        }
+    }
+
+    private func prepared(_ sql: String) throws(ToolError) -> OpaquePointer {
+        if let known = statements[sql] { return known }
+        var statement: OpaquePointer?
+        guard sqlite3_prepare_v2(handle, sql, -1, &statement, nil) == SQLITE_OK, let statement else {
+            throw failure("use")
+        }
+        statements[sql] = statement
+        return statement
+    }
+
+    private func failure(_ verb: String) -> ToolError {
+        ToolError("cannot \(verb) \(path): \(String(cString: sqlite3_errmsg(handle)))")
+    }
+}

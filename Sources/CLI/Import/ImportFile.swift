@@ -1,0 +1,96 @@
+import ClusterTools
+/// Detects whether a file to import is a database or an export, and in which encoding it was saved.
+///
+/// The file belongs to the user, so it is never changed and nothing is left beside it.
+import Foundation
+import Posix
+import TextFormats
+
+enum ImportFile {
+    private static let databaseMark = Array("SQLite format 3\0".utf8)
+
+    /// The magic bytes of gzip, zip, xz, zstd and bzip2.
+    private static let packedMarks: [[UInt8]] = [
+        [0x1F, 0x8B], Array("PK\u{3}\u{4}".utf8), [0xFD, 0x37, 0x7A], [0x28, 0xB5, 0x2F, 0xFD], Array("BZh".utf8),
+    ]
+
+    static func open(_ path: String) throws(ToolError) -> any ImportSource {
+        guard let file = FileHandle(forReadingAtPath: path) else {
+            throw ToolError("cannot read \(path): \(String(cString: strerror(errno)))")
+        }
+        let bytes: [UInt8]
+        do {
+            let head = try file.read(upToCount: 64) ?? Data()
+            if Array(head.prefix(databaseMark.count)) == databaseMark {
+                return try DatabaseImportSource(path: path, header: Array(head))
+            }
+            bytes = Array(head + (try file.readToEnd() ?? Data()))
+        } catch let error as ToolError {
+            throw error
+        } catch {
+            throw ToolError("cannot read \(path): \(error)")
+        }
+        if packedMarks.contains(where: { bytes.starts(with: $0) }) {
+            throw ToolError("\(path) is compressed: unpack it first")
+        }
+        let text = WrittenText.utf8(bytes)
+        // The pages of an encrypted database look like noise from the first byte on.
+        let isNoise = text.prefix(4_096).contains { $0 < 0x20 && ![0x09, 0x0A, 0x0C, 0x0D].contains($0) }
+        if !isNoise, let line = lineOfForeignByte(text) {
+            throw ToolError("\(path) is not UTF-8 (line \(line)): save it as UTF-8 and import it again")
+        }
+        guard !isNoise else {
+            throw ToolError(
+                "\(path) is neither text nor a plain database. If it is encrypted, export it where its passphrase is known "
+                    + "(`ai-memory export > export.json`) and import that file")
+        }
+        return try JSONImportSource(text, path: path)
+    }
+
+    /// Returns the number of the first line that is not UTF-8, counted from 1, or nil if all lines are valid.
+    private static func lineOfForeignByte(_ text: [UInt8]) -> Int? {
+        guard String(validating: text, as: UTF8.self) == nil else { return nil }
+        let lines = text.split(separator: 0x0A, omittingEmptySubsequences: false)
+        return (lines.firstIndex { String(validating: $0, as: UTF8.self) == nil } ?? 0) + 1
+    }
+}
+
+extension DatabaseImportSource {
+    /// The file as SQLite can read it without writing anything.
+    ///
+    /// A database in WAL mode wants two files beside it. Where they cannot be made, as in a directory that is
+    /// read-only, it is read as one that nobody changes; with rows in its write-ahead file, from a copy.
+    struct Place {
+        /// The URI to pass to `sqlite3_open_v2` with `SQLITE_OPEN_URI`.
+        var address: String
+        /// The path of a temporary copy, which has to be removed afterwards.
+        var copy: String?
+
+        init(_ path: String, query: String = "", copy: String? = nil) {
+            // Only these three characters of a path have to be escaped in SQLite's URIs.
+            let escaped = path.replacing("%", with: "%25").replacing("?", with: "%3f").replacing("#", with: "%23")
+            address = "file:\(escaped)\(query)"
+            self.copy = copy
+        }
+
+        static func untouched(_ path: String) throws(ToolError) -> Place {
+            guard DatabaseImportSource.walBytes(path) > 0 else { return Place(path, query: "?immutable=1") }
+            let directory = NSTemporaryDirectory() + "mneme-import-" + UUID().uuidString
+            do {
+                let manager = FileManager.default
+                try manager.createDirectory(atPath: directory, withIntermediateDirectories: false)
+                try manager.copyItem(atPath: path, toPath: directory + "/copy.db")
+                try manager.copyItem(atPath: path + "-wal", toPath: directory + "/copy.db-wal")
+            } catch {
+                throw ToolError("cannot copy \(path) to \(directory), which its write-ahead file needs: \(error)")
+            }
+            return Place(directory + "/copy.db", copy: directory)
+        }
+    }
+
+    /// Rows that are not in the database file yet; 0 without such a file.
+    static func walBytes(_ path: String) -> Int64 {
+        var status = stat()
+        return stat(path + "-wal", &status) == 0 ? Int64(status.st_size) : 0
+    }
+}

@@ -1,0 +1,137 @@
+import APICodec
+/// Snapshots of a database as files beside their manifests, and the way back from one.
+///
+/// A snapshot gets its name last, so one that has a name is whole and has its manifest.
+import Client
+import ClusterTools
+import Foundation
+import JSON
+import MCP
+import Posix
+
+enum BackupCommands {
+    private static let prefix = "ai-memory-"
+    private static let manifestOrder = ["snapshot", "sha256", "bytes", "source_db", "version", "created_at"]
+
+    static let backup = Subcommand(
+        "backup", "Write a snapshot of the database, with a manifest",
+        [
+            .option("to", nil, .path, or: "./backups", help: "Directory of the snapshots"),
+            .option("keep", nil, .unsigned, or: "48", help: "Remove all snapshots but so many newest; 0 keeps all"),
+        ]
+    ) { call in
+        let (store, directory) = (try await call.store(), call.text("to"))
+        try Files.makeDirectories(directory)
+        // Backups into one directory take turns, so a draft that is found there was left by one that was interrupted.
+        let lock = try Files.opened(directory, O_RDONLY)
+        defer { close(lock) }
+        while flock(lock, LOCK_EX | LOCK_NB) != 0, errno == EWOULDBLOCK { try await Task.sleep(for: .milliseconds(20)) }
+        let (name, createdAt) = ("\(prefix)\(Now.stamp).db", Now.text)
+        let (path, draft) = (joined(directory, name), joined(directory, ".\(prefix)draft"))
+        guard !Files.exists(path) else {
+            throw ToolError("refusing to overwrite existing snapshot \(path); run this again in a second")
+        }
+        try Files.remove(draft)
+        defer { unlink(draft) }
+        try await store.writeSnapshot(to: draft)
+        try Files.sync(draft)
+        let source = call.usesDatabase ? call.databasePath : store.endpoints.map(\.description).joined(separator: ",")
+        let manifest: JSONValue = [
+            "snapshot": .string(name), "sha256": .string(try Files.digest(of: [draft])),
+            "bytes": .count(Files.status(draft)?.st_size ?? 0), "source_db": .string(source),
+            "version": .string(Program.formerVersion), "created_at": .string(createdAt),
+        ]
+        try Files.write(manifest.pretty(inOrder: manifestOrder) + "\n", to: manifestPath(of: path))
+        try Files.move(draft, to: path)
+        if call.count("keep") > 0 { try rotate(directory, keeping: name, and: call.count("keep") - 1) }
+        let lines = [
+            "Snapshot: \(path)", "Manifest: \(manifestPath(of: path))", "SHA-256 : \(manifest.string("sha256"))",
+            "Bytes   : \(manifest.integer("bytes"))",
+        ]
+        call.print(lines: call.wantsJSON ? [manifest.text(inOrder: manifestOrder)] : lines)
+    }
+
+    /// Only what is named by a time goes: `ai-memory-work.db` is somebody's database.
+    private static func rotate(_ directory: String, keeping newest: String, and others: Int) throws(ToolError) {
+        let older = try snapshots(in: directory).filter { $0 != newest && isNamedByTime($0) }
+        for name in older.dropFirst(others) {
+            try Files.remove(joined(directory, name))
+            try Files.remove(manifestPath(of: joined(directory, name)))
+        }
+    }
+
+    private static func isNamedByTime(_ name: String) -> Bool {
+        String(name.dropFirst(prefix.count).map { $0.isNumber ? "0" : $0 }) == "0000-00-00T000000Z.db"
+    }
+
+    /// The newest first, by the time of the last change, and by name where copying has made those equal.
+    private static func snapshots(in directory: String) throws(ToolError) -> [String] {
+        try Files.names(in: directory).filter { $0.hasPrefix(prefix) && $0.hasSuffix(".db") }
+            .map { (Files.status(joined(directory, $0))?.st_mtim.tv_sec ?? 0, $0) }.sorted { $0 > $1 }.map(\.1)
+    }
+
+    private static func joined(_ directory: String, _ name: String) -> String {
+        directory + (directory.hasSuffix("/") ? "" : "/") + name
+    }
+
+    private static func manifestPath(of snapshot: String) -> String {
+        (snapshot.hasSuffix(".db") ? String(snapshot.dropLast(3)) : snapshot) + ".manifest.json"
+    }
+
+    static let restore = Subcommand(
+        "restore", "Replace the database by a snapshot; the former is kept under another name",
+        [
+            .option("from", nil, .path, help: "A snapshot, or a directory for its newest").required,
+            .flag("skip-verify", help: "Do not compare the snapshot with its manifest"),
+        ]
+    ) { call in
+        guard call.usesDatabase else {
+            throw ToolError(
+                "restore replaces a database on this machine, but endpoints are named; `mneme import FILE` brings a "
+                    + "snapshot into a cluster")
+        }
+        var snapshot = call.text("from")
+        if Files.isDirectory(snapshot) {
+            let names = try snapshots(in: snapshot)
+            guard let newest = names.first(where: isNamedByTime) ?? names.first else {
+                throw ToolError("no snapshots found in \(snapshot)")
+            }
+            snapshot = joined(snapshot, newest)
+        }
+        guard Files.exists(snapshot) else { throw ToolError("snapshot \(snapshot) does not exist") }
+        if !call.flag("skip-verify") { try verify(snapshot) }
+        let previous = try await call.database().restore(from: snapshot, ClientOptions(apiKey: nil))
+        call.answer(
+            ["from": .string(snapshot), "status": "restored", "to": .string(call.databasePath)],
+            lines: (previous.map { ["Previous DB moved to \($0)"] } ?? []) + [
+                "Restored \(snapshot) → \(call.databasePath)"
+            ])
+    }
+
+    private static func verify(_ snapshot: String) throws(ToolError) {
+        let path = manifestPath(of: snapshot)
+        guard Files.exists(path) else {
+            throw ToolError("manifest \(path) not found; pass --skip-verify to restore without it")
+        }
+        let bytes = try Input.bytes(of: path)
+        let expected: String
+        do { expected = try JSONValue.parse(bytes).string("sha256") } catch {
+            throw ToolError("manifest \(path) is no JSON: \(error); pass --skip-verify to restore without it")
+        }
+        let found = try Files.digest(of: [snapshot])
+        guard found == expected else {
+            throw ToolError(
+                "sha256 mismatch: the manifest says \(expected), \(snapshot) has \(found); take an older snapshot")
+        }
+    }
+}
+
+extension JSONValue {
+    /// Indented JSON with these members, in this order.
+    func pretty(inOrder keys: [String]) -> String {
+        let members = keys.compactMap { key in
+            self[key].map { "  \"\(key)\": " + $0.pretty.replacing("\n", with: "\n  ") }
+        }
+        return "{\n" + members.joined(separator: ",\n") + "\n}"
+    }
+}

@@ -1,0 +1,96 @@
+/// A prompt at which one looks around in the store. No error ends it.
+import Client
+import ClusterTools
+import Foundation
+import JSON
+import Posix
+
+struct ShellCommand {
+    static let row = Subcommand("shell", "Look around at a prompt") { call in
+        let shell = ShellCommand(call: call, store: try await call.store())
+        call.print("\(call.arguments.route.rows[0].name) shell — type 'help' for commands, 'quit' to leave")
+        while true {
+            // There is nowhere to report that the prompt could not be written.
+            _ = Descriptor.write(Array((call.memoryText.color("memory>", code: 96) + " ").utf8), to: STDERR_FILENO)
+            guard let words = readLine()?.split(whereSeparator: \.isWhitespace).map(String.init) else { break }
+            guard let verb = words.first else { continue }
+            if ["quit", "exit", "q"].contains(verb) { break }
+            do { try await shell.run(verb, Array(words.dropFirst())) } catch let failure as CommandFailure {
+                Console.error(block: failure.description)
+            } catch {
+                Console.error(block: "error: \(error)")
+            }
+        }
+        call.print("goodbye")
+    }
+
+    private static let help = """
+          recall <context>    the memories that fit best
+          search <query>      the memories that contain all words
+          list [namespace]    the most important memories
+          get <id>            one memory
+          stats               how many there are
+          namespaces          where they are
+          delete <id>         delete one for good
+          quit                leave
+        """
+
+    let call: Call
+    let store: StoreLink
+
+    private func run(_ verb: String, _ words: [String]) async throws {
+        func argument(_ usage: String) throws -> String {
+            guard !words.isEmpty else { throw CommandFailure("usage: \(usage)") }
+            return words.joined(separator: " ")
+        }
+        let text = call.memoryText
+        switch verb {
+        case "help", "h": call.print(block: Self.help)
+        case "recall", "r":
+            let question: JSONValue = ["context": .string(try argument("recall <context>")), "ranking": "keyword"]
+            show(try await store.send("POST", "/api/v1/recall", question).rows("memories"), "result(s)") {
+                let content = String($0.content.prefix(100)).escapedLine
+                return "\(text.bar($0.priority)) score=\(Console.fixed($0.score ?? 0, decimals: 2))\n    \(content)"
+            }
+        case "search", "s":
+            let found = try await store.get("/api/v1/search", [("q", try argument("search <query>"))])
+            show(found.rows("results"), "result(s)") { "(p=\($0.priority))" }
+        case "list", "ls":
+            show(try await store.memories(namespace: words.first, limit: 20), "memory(ies)") {
+                "(ns=\($0.namespace.escapedLine), \(text.age($0.updatedAt)))"
+            }
+        case "get":
+            guard let memory = try await store.find(try argument("get <id>"))?["memory"].flatMap(MemoryRecord.init)
+            else {
+                throw CommandFailure("not found")
+            }
+            call.print(block: FieldOrderJSON.text(memory))
+        case "stats":
+            let stats = try await store.get("/api/v1/stats")
+            call.print(
+                block: "  total: \(stats.integer("total")), links: \(stats.integer("links_count"))"
+                    + FindingCommands.counts(stats.rows("by_tier"), by: "tier"))
+        case "namespaces", "ns":
+            for row in try await store.get("/api/v1/namespaces").rows("namespaces") {
+                call.print(styled: "  \(text.color(row.string("namespace"), code: 96)): \(row.integer("count"))")
+            }
+        case "delete", "del", "rm": try await delete(try argument("delete <id>"))
+        default: throw CommandFailure("unknown command: \(verb). Type 'help' for commands.")
+        }
+    }
+
+    private func delete(_ id: String) async throws {
+        guard try await store.find(id)?["memory"]?.string("id") == id else { throw CommandFailure("  not found") }
+        let result = try await store.send("DELETE", StoreLink.path("memories", id))
+        call.print(result["pending_id"]?.stringValue.map { "  queued for approval: pending_id=\($0)" } ?? "  deleted")
+    }
+
+    private func show(_ rows: [JSONValue], _ unit: String, _ rest: (MemoryRecord) -> String) {
+        let text = call.memoryText
+        for memory in rows.compactMap(MemoryRecord.init) {
+            let tier = text.color(memory.tier, code: MemoryText.tierColors[memory.tier])
+            call.print(styled: "  [\(tier)] \(text.color(memory.title, code: 1)) \(rest(memory))")
+        }
+        call.print("  \(rows.count) \(unit)")
+    }
+}

@@ -1,0 +1,194 @@
+import APICodec
+/// Commands that take memories out and in: as JSON, from chats, and from other databases.
+import ClusterTools
+import Foundation
+import Import
+import JSON
+import MCP
+import Posix
+
+enum TransferCommands {
+    static let export = Subcommand("export", "Print all memories and links as JSON") { call in
+        let export = try await call.store().get("/api/v1/export")
+        guard call.surroundings.isCalledByFormerName else { return call.print(block: export.pretty) }
+        let links = export.rows("links").map { $0.keeping("created_at", "relation", "source_id", "target_id") }
+        call.print(block: export.keeping("count", "exported_at", "memories").adding("links", .array(links)).pretty)
+    }
+
+    private static let memoryKeys = FieldOrderJSON.order.filter {
+        !["last_accessed_at", "expires_at", "metadata"].contains($0)
+    }
+
+    static let importing = Subcommand("import", "Read an export from standard input", [.trustSource]) { call in
+        if SystemText.isTerminal(STDIN_FILENO) {
+            Console.error("reading an export from standard input; Ctrl-D ends it")
+        }
+        let export: JSONValue
+        do { export = try JSONValue.parse(try Input.bytes(of: nil)) } catch let error as JSONError {
+            throw ToolError("standard input is no JSON: \(error); use: ai-memory import < export.json")
+        }
+        guard var memories = export["memories"]?.arrayValue else {
+            throw ToolError("standard input has no array `memories`: it is not an export")
+        }
+        for (place, memory) in memories.enumerated() {
+            guard let key = memoryKeys.first(where: { memory[$0]?.isNull ?? true }) else { continue }
+            throw ToolError("missing field `\(key)` in memories[\(place)]; nothing was imported")
+        }
+        let (store, isTrusted) = (try await call.store(), call.flag("trust-source"))
+        var restamped = 0
+        for place in memories.indices where !isTrusted {
+            var metadata = memories[place]["metadata"].flatMap { $0.objectValue == nil ? nil : $0 } ?? [:]
+            if let author = metadata["agent_id"]?.stringValue, author != store.agentID {
+                metadata = metadata.adding("imported_from_agent_id", .string(author))
+                restamped += 1
+            }
+            memories[place] = memories[place].adding("metadata", metadata.adding("agent_id", .string(store.agentID)))
+        }
+        let links = export.rows("links").filter { link in
+            ["source_id", "target_id", "relation"].allSatisfy { link[$0]?.stringValue != nil }
+        }
+        let report = try await store.take(["links": .array(links), "memories": .array(memories)])
+        call.answer(
+            [
+                "errors": .strings(report.errors), "imported": .count(report.memories), "restamped": .count(restamped),
+                "trusted_source": .bool(isTrusted),
+            ], or: "imported: \(report.memories) (restamped agent_id on \(restamped))")
+        guard !call.wantsJSON else { return }
+        if isTrusted { Console.error("warning: --trust-source: the authors in the file were kept as they are") }
+        for line in report.errors + report.notes { Console.error("  \(line)") }
+    }
+
+    static let mine = Subcommand(
+        "mine", "Make memories of the conversations in an export of Claude, ChatGPT or Slack",
+        [
+            .argument("path", .path, help: "The export: a file, or for Slack a directory"),
+            .option("format", "f", help: "claude, chatgpt or slack").required,
+            .option("namespace", "n", help: "Namespace; by default <format>-export"),
+            .option("tier", "t", or: "mid", help: "short, mid or long"),
+            .option("min-messages", nil, .unsigned, or: "3", help: "Leave out shorter conversations"), .dryRun,
+        ]
+    ) { call in
+        guard let format = ChatFormat(rawValue: call.text("format").lowercased()) else {
+            throw ToolError("invalid format: \(call.text("format")) (use claude, chatgpt, slack)")
+        }
+        let (tier, namespace) = (try call.checkedTier(), call["namespace"] ?? "\(format)-export")
+        let all = try format.conversations(at: call.text("path"))
+        let long = all.filter { $0.messages.count >= call.count("min-messages") }
+        let kept = Conversation.withOwnTitles(long.filter { !$0.messages.isEmpty })
+        let facts: JSONValue = [
+            "namespace": .string(namespace), "tier": .string(tier), "total_conversations": .count(all.count),
+        ]
+        if call.flag("dry-run") { return preview(kept, of: format, facts.adding("filtered", .count(long.count)), call) }
+        let store = try await call.collectedStore()
+        let now = Now.text
+        let memories = kept.map { conversation -> JSONValue in
+            [
+                "id": .string(UUID().uuidString.lowercased()), "tier": .string(tier), "namespace": .string(namespace),
+                "title": .string(conversation.title), "content": .string(conversation.content),
+                "tags": [.string(format.source)], "priority": 5, "confidence": 0.8, "source": .string(format.source),
+                "created_at": .string(conversation.createdAt ?? now), "updated_at": .string(now),
+                "expires_at": .nullable(NodeSettings(call.settings).end(of: tier)),
+                "metadata": ["agent_id": .string(store.agentID), "mined_from": .string(format.source)],
+            ]
+        }
+        let report = try await store.take(["memories": .array(memories)])
+        for line in report.errors { Console.error("warning: \(line)") }
+        let (skipped, errors) = (long.count - kept.count, kept.count - report.memories)
+        call.answer(
+            facts.adding("errors", .count(errors)).adding("imported", .count(report.memories)).adding(
+                "skipped", .count(skipped)),
+            lines: [
+                "Imported \(report.memories) memories from \(all.count) conversations "
+                    + "(skipped: \(skipped), errors: \(errors))",
+                "Namespace: \(namespace), Tier: \(tier)",
+            ])
+    }
+
+    private static func preview(_ kept: [Conversation], of format: ChatFormat, _ facts: JSONValue, _ call: Call) {
+        let rows = kept.map { conversation -> JSONValue in
+            [
+                "content_length": .count(conversation.content.utf8.count),
+                "messages": .count(conversation.messages.count),
+                "source": .string(format.source), "title": .string(conversation.title),
+            ]
+        }
+        let whole = facts.adding("dry_run", true).adding("memories", .array(rows)).adding(
+            "would_import", .count(rows.count))
+        guard !call.wantsJSON else { return call.print(block: whole.pretty) }
+        let head = [
+            "Dry run — no memories will be stored", "",
+            "Total conversations found: \(facts.integer("total_conversations"))",
+            "After filter (>=\(call.count("min-messages")) messages): \(facts.integer("filtered"))",
+            "Namespace: \(facts.string("namespace"))", "Tier: \(facts.string("tier"))", "",
+        ]
+        let lines = rows.map {
+            "  \($0.string("title")) (\($0.integer("messages")) msgs, \($0.integer("content_length")) bytes)"
+        }
+        call.print(lines: head + lines)
+    }
+
+    static let sync = Subcommand(
+        "sync", "Exchange memories and links with another database",
+        [
+            .argument("remote-db", .path, help: "The other database: a file of v0.6.3, or one that --db has made"),
+            .option("direction", "d", or: "merge", help: "pull or push overwrite; with merge the newer row wins"),
+            .trustSource, .dryRun,
+        ]
+    ) { call in
+        let (direction, isDryRun) = (try FileSync.Direction(parsing: call.text("direction")), call.flag("dry-run"))
+        let (store, remote) = (try await call.store(), try call.database(at: call.text("remote-db")))
+        let isOwnFile = try call.usesDatabase && call.database().path == remote.path
+        let sync = FileSync(
+            endpoints: store.endpoints, options: store.options, agentID: call.flag("trust-source") ? nil : store.agentID
+        )
+        let report: FileSyncReport
+        if remote.isStore, !isOwnFile || remote.isPlate {
+            let other = try await call.link(to: remote, as: store.agentID)
+            report = try await exchange(sync, store, with: other, direction, isDryRun: isDryRun)
+        } else {
+            if (Files.status(remote.path)?.st_size ?? 0) == 0 { try FormerSnapshot.write([:], to: remote.path) }
+            report = try await sync.run(path: remote.path, direction, isDryRun: isDryRun)
+            if isOwnFile, !isDryRun, direction != .push { try remote.noteSource() }
+        }
+        call.answer(report.json, block: report.text)
+        for row in report.refused { Console.error("left out: \(row)") }
+    }
+
+    /// Two stores of ours: each syncs with a snapshot of the other.
+    private static func exchange(
+        _ sync: FileSync, _ store: StoreLink, with other: StoreLink, _ direction: FileSync.Direction, isDryRun: Bool
+    ) async throws -> FileSyncReport {
+        try await Scratch.run { directory in
+            let (ours, theirs, tellsOther) = (
+                directory + "/ours.db", directory + "/theirs.db", direction != .pull && !isDryRun
+            )
+            if tellsOther { try await store.writeSnapshot(to: ours) }
+            try await other.writeSnapshot(to: theirs)
+            var report = try await sync.run(path: theirs, direction, isDryRun: isDryRun)
+            guard tellsOther else { return report }
+            report.refused += try await FileSync(endpoints: other.endpoints, options: other.options, agentID: nil)
+                .run(path: ours, direction == .push ? .pull : .merge, isDryRun: false).refused
+            return report
+        }
+    }
+}
+
+extension StoreLink {
+    /// One state of the store, as a database file that v0.6.3 opens too.
+    func writeSnapshot(to path: String) async throws {
+        try FormerSnapshot.write(try await get("/api/v1/export"), to: path)
+    }
+}
+
+enum Scratch {
+    /// Lends a directory that is gone afterwards, also after Ctrl-C.
+    static func run<Value: Sendable>(_ body: @escaping @Sendable (String) async throws -> Value) async throws -> Value {
+        let directory = try TemporaryDirectory(prefix: "mneme")
+        let (result, signal) = await SignalTrap.run { () -> Result<Value, any Error> in
+            do { return .success(try await body(directory.path)) } catch { return .failure(error) }
+        }
+        try directory.remove()
+        if let signal { throw CommandFailure("interrupted", code: 128 + signal) }
+        return try result.get()
+    }
+}

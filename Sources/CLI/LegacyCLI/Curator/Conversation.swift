@@ -1,0 +1,150 @@
+/// Conversations as Claude, ChatGPT and Slack export them, and the title and content that a memory gets of one.
+import ClusterTools
+import JSON
+import Posix
+import TextFormats
+
+struct Conversation {
+    typealias Message = (role: String, text: String)
+    private static let titleBytesMax = 100
+    private static let contentBytesMax = 65_536
+
+    private(set) var title: String
+    let messages: [Message]
+    let createdAt: String?
+
+    init(name: String?, createdAt: String?, _ messages: [Message]) {
+        self.messages = messages.map { (Self.clean($0.role), Self.clean($0.text)) }.filter {
+            !$0.1.allSatisfy(\.isWhitespace)
+        }
+        self.createdAt = createdAt
+        let names = [name.map(Self.clean), self.messages.first { $0.role == "user" }?.text, self.messages.first?.text]
+        let words = names.lazy.compactMap { $0?.prefix(1_000).split(whereSeparator: \.isWhitespace) }.first {
+            !$0.isEmpty
+        }
+        title = WrittenText.trimmed((words?.joined(separator: " ") ?? "").cut(toBytes: Self.titleBytesMax))
+        if title.isEmpty { title = "Conversation" }
+    }
+
+    /// Whole messages while they fit. A first one that does not fit is cut.
+    var content: String {
+        var content = ""
+        for message in messages {
+            let line = "[\(message.role)]: \(message.text)\n"
+            guard content.utf8.count + line.utf8.count <= Self.contentBytesMax else {
+                return content.isEmpty ? line.cut(toBytes: Self.contentBytesMax) : content
+            }
+            content += line
+        }
+        return content
+    }
+
+    /// Conversations of one title would replace each other, so the later ones get a number.
+    static func withOwnTitles(_ conversations: [Conversation]) -> [Conversation] {
+        var (taken, numbers) = (Set<String>(), [String: Int]())
+        return conversations.map { original in
+            var conversation = original
+            while !taken.insert(conversation.title).inserted {
+                numbers[original.title, default: 1] += 1
+                conversation.title = "\(original.title) (\(numbers[original.title, default: 1]))"
+            }
+            return conversation
+        }
+    }
+
+    /// Chats hold pasted output of terminals, whose control characters no memory may have.
+    private static func clean(_ text: String) -> String {
+        String(text.unicodeScalars.filter { $0 == "\n" || $0 == "\t" || $0.properties.generalCategory != .control })
+    }
+}
+
+enum ChatFormat: String {
+    case claude, chatgpt, slack
+
+    var source: String { "mine-\(rawValue)" }
+
+    func conversations(at path: String) throws(ToolError) -> [Conversation] {
+        switch self {
+        case .claude: try Self.claude(try Input.bytes(of: path), path).map(Self.conversation)
+        case .chatgpt: try Self.array(try Input.bytes(of: path), path).map(Self.conversation)
+        case .slack: try Self.slack(path)
+        }
+    }
+
+    /// One conversation a line, or one array of all.
+    private static func claude(_ bytes: [UInt8], _ path: String) throws(ToolError) -> [JSONValue] {
+        if bytes.first(where: { $0 > 0x20 }) == UInt8(ascii: "[") { return try array(bytes, path) }
+        var values: [JSONValue] = []
+        for (place, line) in bytes.split(separator: 0x0a, omittingEmptySubsequences: false).enumerated()
+        where line.contains(where: { $0 > 0x20 }) {
+            do { values.append(try JSONValue.parse(Array(line))) } catch {
+                throw ToolError("invalid JSON on line \(place + 1) of \(path): \(error)")
+            }
+        }
+        return values
+    }
+
+    private static func array(_ bytes: [UInt8], _ path: String) throws(ToolError) -> [JSONValue] {
+        let value: JSONValue
+        do { value = try JSONValue.parse(bytes) } catch { throw ToolError("invalid JSON in \(path): \(error)") }
+        guard let elements = value.arrayValue else { throw ToolError("\(path) must hold a JSON array; check --format") }
+        return elements
+    }
+
+    /// Messages are a list, or the nodes of a tree, which are put in the order of their times.
+    private static func conversation(_ value: JSONValue) -> Conversation {
+        var messages = value.rows("chat_messages").map { message -> Conversation.Message in
+            let role = message["sender"]?.stringValue ?? message["role"]?.stringValue ?? "unknown"
+            return (
+                role == "human" ? "user" : role,
+                message.string("text").isEmpty ? text(message["content"]) : message.string("text")
+            )
+        }
+        if messages.isEmpty {
+            let nodes = value["mapping"]?.objectValue?.members.compactMap { $0.value["message"] } ?? []
+            messages = nodes.sorted { ($0["create_time"]?.doubleValue ?? 0) < ($1["create_time"]?.doubleValue ?? 0) }
+                .map {
+                    ($0["author"]?["role"]?.stringValue ?? $0["role"]?.stringValue ?? "unknown", text($0["content"]))
+                }
+                .filter { $0.0 != "system" }
+        }
+        return Conversation(
+            name: value["name"]?.stringValue ?? value["title"]?.stringValue,
+            createdAt: WrittenTime(value.string("created_at"))?.text ?? time(value["create_time"]?.doubleValue),
+            messages)
+    }
+
+    private static func text(_ content: JSONValue?) -> String {
+        guard let content else { return "" }
+        guard let parts = content.arrayValue ?? content["parts"]?.arrayValue else {
+            return content.stringValue ?? content.string("text")
+        }
+        return parts.compactMap { $0.stringValue ?? $0["text"]?.stringValue }.joined(separator: "\n")
+    }
+
+    private static func time(_ seconds: Double?) -> String? {
+        guard let seconds, (0..<4e9).contains(seconds) else { return nil }
+        return Timestamp.text(Instant(seconds: Int64(seconds)))
+    }
+
+    /// A directory for each channel, with a file for each day.
+    private static func slack(_ path: String) throws(ToolError) -> [Conversation] {
+        guard Files.isDirectory(path) else {
+            throw ToolError("\(path) is no directory; unpack the export of Slack first")
+        }
+        var channels: [Conversation] = []
+        for channel in try Files.names(in: path) where Files.isDirectory("\(path)/\(channel)") {
+            var posts: [JSONValue] = []
+            // Archives made on a Mac have a hidden twin of each file.
+            for day in try Files.names(in: "\(path)/\(channel)") where day.hasSuffix(".json") && !day.hasPrefix(".") {
+                let file = "\(path)/\(channel)/\(day)"
+                posts += try array(try Input.bytes(of: file), file)
+            }
+            let conversation = Conversation(
+                name: "#\(channel)", createdAt: time(posts.first.flatMap { Double($0.string("ts")) }),
+                posts.map { ($0["user"]?.stringValue ?? $0["username"]?.stringValue ?? "unknown", $0.string("text")) })
+            if !conversation.messages.isEmpty { channels.append(conversation) }
+        }
+        return channels
+    }
+}

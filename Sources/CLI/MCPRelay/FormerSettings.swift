@@ -1,0 +1,109 @@
+/// What the environment and `~/.config/ai-memory/config.toml` of v0.6.3 say.
+import Foundation
+import JSON
+import MCP
+import PersonalNode
+import TextFormats
+
+public struct FormerSettings: Sendable {
+    private static let databaseDefault = "ai-memory.db"
+
+    private let environment: [String: String]
+    private let isCalledByFormerName: Bool
+    private var values: [String: JSONValue] = [:]
+    /// Where the file is, or would be.
+    public let path: String
+    public private(set) var isLoaded = false
+    /// The first line of the file that is wrong.
+    public private(set) var problem: String?
+    /// The path of a file that may hold settings but cannot be read.
+    public private(set) var unreadablePath: String?
+
+    /// The single key that the server of v0.6.3 asks for.
+    public var apiKey: String? { text("api_key") }
+
+    /// - Parameter isCalledByFormerName: only then is the file read, and a database looked for that nobody named.
+    public init(_ environment: [String: String], isCalledByFormerName: Bool) {
+        self.environment = environment.filter { !$0.value.isEmpty }
+        self.isCalledByFormerName = isCalledByFormerName
+        path = PersonalDirectory.home(environment) + "/.config/ai-memory/config.toml"
+        guard isCalledByFormerName, environment["AI_MEMORY_NO_CONFIG"] == nil else { return }
+        guard let data = FileManager.default.contents(atPath: path) else {
+            if FileManager.default.fileExists(atPath: path) { unreadablePath = path }
+            return
+        }
+        isLoaded = true
+        read(String(decoding: WrittenText.utf8(Array(data)), as: UTF8.self))
+    }
+
+    /// - Parameter key: with its table in front, as in `ttl.mid_ttl_secs`.
+    public func value(_ key: String) -> JSONValue? { values[key] }
+
+    private func text(_ key: String) -> String? { values[key]?.stringValue }
+
+    /// Reads the part of TOML that these settings use: tables, and strings, numbers and booleans on one line. A line that
+    /// is wrong costs no other, because without `db` or `api_key` a command would use another store or leave it open.
+    private mutating func read(_ file: String) {
+        // TOML allows quotes around a name too.
+        func name(_ text: Substring) -> String { text.filter { !"\"' \t".contains($0) } }
+        var (table, closing) = ("", String?.none)
+        for (place, written) in file.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated() {
+            let line = WrittenText.trimmed(String(written))
+            let sides = line.split(separator: "=", maxSplits: 1)
+            if let mark = closing {
+                if line.contains(mark) { closing = nil }
+            } else if line.isEmpty || line.hasPrefix("#") {
+                continue
+            } else if line.hasPrefix("["), let end = line.firstIndex(of: "]") {
+                table = name(line[..<end].drop { $0 == "[" }) + "."
+            } else if sides.count == 2 {
+                let (key, rest) = (table + name(sides[0]), WrittenText.trimmed(String(sides[1])))
+                // Lists and long strings belong to keys that are not read here, and may go on for lines.
+                closing =
+                    [("[", "]"), ("\"\"\"", "\"\"\"")].first { rest.hasPrefix($0) && !rest.dropFirst().contains($1) }?.1
+                values[key] = Self.scalar(rest)
+                guard let kind = Self.kind(of: key), values[key]?.kindName != kind else { continue }
+                values[key] = nil
+                problem = problem ?? "line \(place + 1): \(key) must be of the type \(kind)"
+            } else {
+                problem = problem ?? "line \(place + 1): expected key = value"
+            }
+        }
+    }
+
+    private static func scalar(_ text: String) -> JSONValue? {
+        if let quote = text.first, quote == "\"" || quote == "'" {
+            return .string(String(text.dropFirst().prefix { $0 != quote }))
+        }
+        let word = String(text.prefix { $0 != "#" && !$0.isWhitespace }.filter { $0 != "_" })
+        return Bool(word).map { .bool($0) } ?? Int64(word).map { .integer($0) }
+    }
+
+    /// nil for a key that is not used.
+    private static func kind(of key: String) -> String? {
+        switch key {
+        case "db", "tier", "api_key", "ollama_url", "llm_model": "string"
+        case "archive_on_gc", "identity.anonymize_default": "boolean"
+        case "archive_max_days", "ttl.short_ttl_secs", "ttl.mid_ttl_secs", "ttl.long_ttl_secs": "integer"
+        default: nil
+        }
+    }
+
+    public func database(flag: String?) -> String? {
+        var path = flag ?? environment["AI_MEMORY_DB"]
+        if isCalledByFormerName, path == nil || path == Self.databaseDefault {
+            path = text("db") ?? Self.databaseDefault
+        }
+        // Clients start their servers without a shell.
+        guard let path, path.hasPrefix("~/"), !FileManager.default.fileExists(atPath: path) else { return path }
+        return PersonalDirectory.home(environment) + path.dropFirst()
+    }
+
+    public func languageModel(for tier: Offer.FeatureTier?) -> LanguageModel? {
+        guard tier == .smart || tier == .autonomous else { return nil }
+        return LanguageModel(
+            url: environment["MNEME_OLLAMA_URL"] ?? text("ollama_url") ?? "http://localhost:11434",
+            name: environment["MNEME_LLM_MODEL"] ?? text("llm_model") ?? (tier == .smart ? "gemma4:e2b" : "gemma4:e4b")
+        )
+    }
+}

@@ -1,0 +1,195 @@
+/// The tools that need a language model. The model runs beside the agent, so they are made here of calls to other tools,
+/// and a node never waits for one.
+import Client
+import JSON
+import MCP
+import NIOPosix
+import Operations
+import TextFormats
+
+/// A model behind Ollama's `/api/chat`.
+public struct LanguageModel: Sendable {
+    private static let timeoutMilliseconds: Int64 = 30_000
+
+    let url: String
+    let name: String
+
+    /// - Parameter purpose: begins the message of a failure.
+    func answer(_ task: String, about text: String, purpose: String) async throws(CallFailure) -> String {
+        let messages: JSONValue = [
+            ["content": .string(task), "role": "system"], ["content": .string(text), "role": "user"],
+        ]
+        // Ollama would otherwise drop, without a word, what does not fit into the model's window.
+        let body: JSONValue = [
+            "messages": messages, "model": .string(name), "shift": false, "stream": false, "truncate": false,
+        ]
+        let reply: JSONValue
+        do {
+            let endpoint = try Endpoint(parsing: url)
+            let connection = KeptConnection(
+                to: endpoint, security: nil, responseBytesMax: 1 << 20, on: MultiThreadedEventLoopGroup.singleton.next()
+            )
+            let request = try ClientRequest(method: "POST", target: "/api/chat", body: body.encoded()).encoded(
+                for: endpoint)
+            let response = try await connection.exchange(request, timeoutMilliseconds: Self.timeoutMilliseconds)
+            await connection.close()
+            guard response.status == 200 else {
+                throw CallFailure("HTTP status \(response.status): \(response.bodyText.prefix(200))")
+            }
+            reply = try JSONValue.parse(response.bodyBytes)
+        } catch {
+            throw CallFailure(
+                "\(purpose): Ollama at \(url) must run and have the model (ollama pull \(name)): \(error)")
+        }
+        let content = WrittenText.trimmed(reply["message"]?["content"]?.stringValue ?? "")
+        guard reply["done_reason"] != "length", !content.isEmpty else {
+            throw CallFailure("the model's answer is incomplete; give it less text, or raise OLLAMA_CONTEXT_LENGTH")
+        }
+        return content
+    }
+}
+
+/// What tools and the curator ask about memories.
+extension LanguageModel {
+    fileprivate static let needsTier = " requires smart or autonomous tier with its model"
+
+    package func tags(for memory: JSONValue) async throws -> [String] {
+        let task = "Give 3 to 5 short lower-case tags for the note, one on each line, and nothing else."
+        let answer = try await answer(task, about: Self.numbered([memory]), purpose: "auto-tagging" + Self.needsTier)
+        return Self.lines(answer.lowercased())
+    }
+
+    package func contradict(_ pair: [JSONValue]) async throws -> Bool {
+        try await answer(
+            "Do the two notes contradict each other? Answer yes or no.", about: Self.numbered(pair),
+            purpose: "contradiction detection" + Self.needsTier
+        ).lowercased().hasPrefix("yes")
+    }
+
+    package func summary(of memories: [JSONValue]) async throws -> String {
+        try await answer(
+            "Merge the numbered notes into one paragraph. Keep every fact, and add none.",
+            about: Self.numbered(memories),
+            purpose: "LLM summarization failed")
+    }
+
+    fileprivate static func lines(_ text: String) -> [String] {
+        text.split(whereSeparator: \.isNewline).map { WrittenText.trimmed(String($0)) }.filter { !$0.isEmpty }
+    }
+
+    private static func numbered(_ memories: [JSONValue]) -> String {
+        memories.enumerated().map {
+            "\($0 + 1). \($1["title"]?.stringValue ?? ""): \($1["content"]?.stringValue ?? "")"
+        }
+        .joined(separator: "\n")
+    }
+}
+
+struct ModelTools {
+    private let model: LanguageModel
+    private let link: NodeLink
+    private let agentID: String?
+
+    init(_ model: LanguageModel, _ link: NodeLink, agentID: String?) {
+        self.model = model
+        self.link = link
+        self.agentID = agentID
+    }
+
+    /// nil: the node answers this call alone.
+    func result(of request: RPCMessage) async throws -> JSONValue? {
+        let arguments = request.parameters["arguments"] ?? [:]
+        if Offer.writes(request), arguments.asksForDryRun { return nil }
+        switch request.parameters["name"]?.stringValue {
+        case "memory_expand_query": return try await expand(Self.text("query", arguments))
+        case "memory_auto_tag": return try await tag(Self.text("id", arguments))
+        case "memory_detect_contradiction":
+            return try await compare(Self.text("id_a", arguments), Self.text("id_b", arguments))
+        case "memory_consolidate" where arguments["summary"]?.stringValue == nil:
+            return try await consolidate(arguments)
+        case "memory_session_start" where arguments["format"] == "json": return try await startSession(arguments)
+        case "memory_capabilities":
+            let found = try await call("capabilities", [:])
+            let names = ["query_expansion", "auto_consolidation", "auto_tagging", "contradiction_analysis"]
+            return found.adding("features", names.reduce(found["features"]) { $0?.adding($1, true) })
+                .adding("models", found["models"]?.adding("llm", .string(model.name)))
+        default: return nil
+        }
+    }
+
+    private func expand(_ query: String) async throws -> JSONValue {
+        let task = "Give 5 to 8 search terms related to the text, one on each line, and nothing else."
+        let answer = try await model.answer(task, about: query, purpose: "query expansion" + LanguageModel.needsTier)
+        return ["expanded_terms": .strings(LanguageModel.lines(answer)), "original": .string(query)]
+    }
+
+    private func tag(_ id: String) async throws -> JSONValue {
+        let memory = try await memory(id, missing: "memory not found")
+        let offered = try await model.tags(for: memory)
+        var all = memory["tags"]?.arrayValue?.compactMap(\.stringValue) ?? []
+        for tag in offered where !all.contains(tag) && Validation.tags(all + [tag]) == nil { all.append(tag) }
+        // The model takes seconds, in which somebody else may have changed the tags.
+        _ = try await call(
+            "update", ["expected_version": memory["version"] ?? .null, "id": .string(id), "tags": .strings(all)])
+        return [
+            "all_tags": .strings(all), "id": .string(id), "new_tags": .strings(offered.filter { all.contains($0) }),
+        ]
+    }
+
+    private func compare(_ first: String, _ second: String) async throws -> JSONValue {
+        let pair = try await [
+            memory(first, missing: "memory A not found"), memory(second, missing: "memory B not found"),
+        ]
+        let contradicts = try await model.contradict(pair)
+        let names = pair.map { memory -> JSONValue in ["id": memory["id"] ?? .null, "title": memory["title"] ?? .null] }
+        return ["contradicts": .bool(contradicts), "memory_a": names[0], "memory_b": names[1]]
+    }
+
+    private func consolidate(_ arguments: JSONValue) async throws -> JSONValue? {
+        guard let ids = arguments["ids"]?.arrayValue?.compactMap(\.stringValue) else { return nil }
+        let marked = arguments.adding("auto_summary", true)
+        var sources: [JSONValue] = []
+        for id in ids.prefix(Validation.consolidationMax) {
+            let missing = "memory not found: \(id)"
+            do { sources.append(try await memory(id, missing: missing)) } catch {
+                guard "\(error)" == missing, arguments["idempotency_key"] != nil else { throw error }
+                // The node gives a repeated key its first outcome, and refuses any other call for the same reason.
+                return try await call("consolidate", marked.adding("summary", "see the archived sources")).adding(
+                    "auto_summary", true)
+            }
+        }
+        let summary = try await model.summary(of: sources)
+        return try await call("consolidate", marked.adding("summary", .string(summary))).adding("auto_summary", true)
+            .adding("summary_preview", .string(String(summary.prefix(200))))
+    }
+
+    private func startSession(_ arguments: JSONValue) async throws -> JSONValue {
+        let start = try await call("session_start", arguments)
+        guard let memories = start["memories"]?.arrayValue, !memories.isEmpty else { return start }
+        do {
+            let summary = try await model.summary(of: memories)
+            return start.adding("summary", .string(summary))
+        } catch {
+            // A session can begin without its summary.
+            return start
+        }
+    }
+
+    private func memory(_ id: String, missing: String) async throws -> JSONValue {
+        do { return try await call("get", ["id": .string(id)]) } catch {
+            throw "\(error)" == "memory not found" ? CallFailure(missing) : error
+        }
+    }
+
+    private func call(_ tool: String, _ arguments: JSONValue) async throws -> JSONValue {
+        let result = try await link.ask(
+            "tools/call", ["arguments": arguments, "name": .string("memory_" + tool)], as: agentID)
+        if result["isError"] == true { throw CallFailure(result.toolText ?? "") }
+        return try JSONValue.parse(result.toolText ?? "")
+    }
+
+    private static func text(_ key: String, _ arguments: JSONValue) throws(CallFailure) -> String {
+        guard let text = arguments[key]?.stringValue else { throw CallFailure("\(key) is required") }
+        return text
+    }
+}

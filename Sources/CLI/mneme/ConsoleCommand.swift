@@ -1,0 +1,55 @@
+/// `mneme console`: where the memories can be seen in a browser.
+import ArgumentParser
+import Client
+import ClusterTools
+import Foundation
+import JSON
+import PersonalNode
+import Posix
+import WebConsole
+
+struct ConsoleCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "console", abstract: "Print the address at which a browser shows your memories.",
+        discussion: """
+            A server has the console built in. Your own node has no port, so for it this command serves the console on \
+            127.0.0.1 until Ctrl-C.
+            """)
+
+    @OptionGroup var client: ClientArguments
+    @Option(help: "For your own node: the port to listen on; 0 picks a free one.")
+    var port: UInt16 = 0
+
+    func run() async throws {
+        let endpoints = try await client.memoryEndpoints()
+        guard let socket = endpoints.first, socket.socketPath != nil else {
+            for endpoint in endpoints.prefix(1) { Self.show(endpoint.url + ConsolePage.path, isJSON: client.json) }
+            return
+        }
+        let (node, timeout) = (PersonalCommand.node, client.timeout)
+        let key = ProcessInfo.processInfo.environment[ClientOptions.keyVariable]
+        let bridge = ConsoleBridge(apiKey: key) {
+            // The node ends when it has been idle for a while, and the page may be looked at again after that.
+            if socket == node.directory.endpoint { try await node.reach(until: .now + .seconds(timeout)) }
+            return socket
+        }
+        let (port, isJSON) = (Int(port), client.json)
+        let (failure, signal) = await SignalTrap.run { () -> String? in
+            do {
+                try await bridge.run(port: port) { address in
+                    Self.show(address, isJSON: isJSON)
+                    Console.error("Open this address in a browser, and keep it to yourself. Ctrl-C ends the console.")
+                }
+                return nil
+            } catch {
+                return "\(error)"
+            }
+        }
+        if signal == nil, let failure { throw ToolError(failure) }
+    }
+
+    private static func show(_ address: String, isJSON: Bool) {
+        let facts: JSONValue = ["url": .string(address)]
+        Console.write((isJSON ? facts.text : address) + "\n")
+    }
+}

@@ -1,0 +1,74 @@
+/// `mneme doctor`: what is wrong here, and what to type about it.
+import ArgumentParser
+import Client
+import ClusterTools
+import Doctor
+import Foundation
+import MCP
+import PersonalNode
+import Posix
+
+struct DoctorCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "doctor",
+        abstract: "Look at this machine and at running nodes, and say what to do about what is wrong.",
+        discussion: """
+            mneme doctor
+            mneme doctor --data-dir /var/lib/mneme --port 9077
+            mneme doctor --endpoints 10.0.0.1:9077,10.0.0.2:9077,10.0.0.3:9077
+
+            It checks file limits, clocks, disks, the log of a stopped node, ports, certificates, versions, members, and
+            ports that are open without keys. It changes nothing and starts no node. The exit code is 1 if it finds a
+            problem, and 0 if it finds none, or only warnings.
+            """)
+    private static let usualDirectory = "./mneme-data"
+
+    @Option(
+        name: .customLong("data-dir"),
+        help: "Data directory to look at. (default without endpoints: ./mneme-data and your own node's, if they exist)")
+    var dataDirectory: String?
+    @Option(help: "Without endpoints: the address at which a node runs, or is to be started.")
+    var host = Endpoint.default.host
+    @Option(help: "Without endpoints: its port.")
+    var port = Endpoint.default.port
+    @Flag(help: "Exit with 1 after a warning too.")
+    var strict = false
+    @OptionGroup var client: ClientArguments
+
+    func validate() throws {
+        guard (1...65_535).contains(port) else { throw ValidationError("--port must be 1 to 65535 (got \(port))") }
+    }
+
+    func run() async throws {
+        let areNamed = ClientArguments.areNamed(client.endpoints)
+        var trust = ClientTrust.ofEnvironment
+        if let certs = client.certs { trust = .directory(certs) }
+        let local = Endpoint(host: host.trimmingCharacters(in: ["[", "]"]), port: port, trust: trust)
+        let nodes = MemoryClient(
+            endpoints: areNamed ? try client.parsedEndpoints() : [local], options: client.options(agentID: nil))
+        var examination = Examination(nodes, expectsNodes: areNamed, version: Offer.productVersion)
+        examination.directories = dataDirectory.map { [$0] } ?? (areNamed ? [] : Self.usualDirectories)
+        if case .directory(let path) = trust { examination.certificates = path }
+
+        let progress = ProgressLine()
+        progress.show("looking")
+        let diagnosis = await examination.run()
+        progress.finish()
+        let usesColor = SystemText.isTerminal(1) && ProcessInfo.processInfo.environment["NO_COLOR", default: ""].isEmpty
+        if client.json {
+            print(diagnosis.document.text)
+        } else {
+            Console.write(styled: diagnosis.text(usesColor: usesColor) + "\n")
+        }
+        if diagnosis.count(.problem) > 0 || (strict && diagnosis.count(.warning) > 0) {
+            throw ExitCode(ExitStatus.failure)
+        }
+    }
+
+    /// Those that exist, or else the one that `mneme serve` would make.
+    private static var usualDirectories: [String] {
+        let usual: [String] = [usualDirectory, PersonalCommand.node.directory.path + "/data"]
+        let found = usual.filter { FileManager.default.fileExists(atPath: $0) }
+        return found.isEmpty ? [usualDirectory] : found
+    }
+}

@@ -1,0 +1,53 @@
+/// The administrator's key that comes with a first key which alone could lock everybody out.
+import Client
+import ClusterTools
+import Foundation
+import JSON
+import Operations
+import PersonalNode
+import Posix
+
+enum FirstAdministrator {
+    /// The clients that this process makes afterwards send the new key.
+    static func make(isGradual: Bool, _ client: ClientArguments) async throws {
+        let secret = Proofs.freshSecret()
+        let hash = SHA256Digest.of(Array(secret.utf8))
+        // The secret is on disk before it closes the cluster. Standard output is for the key that was asked for.
+        let path: String
+        do { path = try save(secret, as: "admin-\(KeyID(hash: hash)).key") } catch {
+            throw ToolError("\(error)\nNo key was made; \(KeyCommand.firstKeyText)")
+        }
+        let grant: JSONValue = ["may": .array([.string("admin")]), "in": .string(Grant.everywhere)]
+        var body = JSONObject()
+        body["agent_id"] = .string("admin")
+        body["grants"] = .array([grant])
+        body["gradually"] = .bool(isGradual)
+        body["secret_sha256"] = .string(hexadecimal(hash))
+        do { _ = try await client.client().document("POST", KeysCommand.path, body: body) } catch let error
+            as ClientError
+        {
+            _ = try await ProofArguments.recovered(secret, after: error, client)
+        }
+        setenv(ClientOptions.keyVariable, secret, 1)
+        let quoted = path.replacing("'", with: #"'\''"#)
+        Console.error("this is the first key, so an administrator's key was made too. To use that one:")
+        Console.error("  export \(ClientOptions.keyVariable)=$(cat '\(quoted)')")
+    }
+
+    private static func save(_ secret: String, as name: String) throws -> String {
+        let environment = ProcessInfo.processInfo.environment
+        let named: String? = environment["XDG_CONFIG_HOME"].flatMap { $0.hasPrefix("/") ? $0 : nil }
+        let base: String = named ?? "\(PersonalDirectory.home(environment))/.config"
+        let (directory, path) = ("\(base)/mneme", "\(base)/mneme/\(name)")
+        try ForeignHome.check(creating: directory)
+        do { try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true) } catch {
+            throw ToolError("cannot make \(directory): \(error.localizedDescription)")
+        }
+        let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
+        guard descriptor >= 0 else { throw ToolError("create \(path)", errno: errno) }
+        let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
+        try file.write(contentsOf: Data("\(secret)\n".utf8))
+        try file.synchronize()
+        return path
+    }
+}

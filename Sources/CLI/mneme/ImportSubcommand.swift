@@ -1,0 +1,86 @@
+/// `mneme import` loads a database or export of v0.6.3 into a cluster and reports what changed.
+import ArgumentParser
+import Client
+import ClusterTools
+import Import
+import JSON
+import Posix
+
+struct ImportSubcommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "import",
+        abstract: "Bring a v0.6.3 database, or its JSON export, into the cluster.",
+        discussion: """
+            mneme import ~/.claude/ai-memory.db
+            mneme import export.json --endpoints 127.0.0.1:9077,127.0.0.1:9078
+
+            From a database: memories, links with their validity, aliases, archive and namespace standards; from an export:
+            all that it holds. Where a memory of the same id or title is here and says something else, the one that was
+            changed later stays, unless --on-conflict says otherwise; what is replaced goes into the archive. Run it again
+            at any time: what was deleted comes back, the rest stays as it is.
+            """)
+
+    @Argument(help: "The database file or the JSON export.")
+    var file: String
+    @Option(name: .long, help: "Which of two stays: newer (default), replace (the file's) or skip (what is here).")
+    var onConflict: String?
+    @Option(name: .customLong("agent-id"), help: "Who imports, for namespaces that have a policy here.")
+    var agentID: String?
+    @OptionGroup var client: ClientArguments
+
+    func validate() throws {
+        guard let onConflict, !["newer", "replace", "skip"].contains(onConflict) else { return }
+        throw ValidationError("--on-conflict must be newer, replace or skip (got '\(onConflict)')")
+    }
+
+    func run() async throws {
+        let isJSON = client.json
+        let console = Console()
+        let report: Importer.Report
+        do {
+            let progress = ProgressLine()
+            defer { progress.finish() }
+            let importer = Importer(
+                try await client.memoryEndpoints(), onConflict: onConflict, options: client.options(agentID: agentID))
+            report = try await importer.run(path: file) { table, sent, total in
+                progress.show(table, done: sent, of: total, .rows)
+            }
+        } catch let error as ToolError {
+            Console.error(block: "Error: \(error)")
+            throw ExitCode(ExitStatus.failure)
+        }
+        for warning in report.warnings { Console.error("warning: \(warning)") }
+        if isJSON {
+            Console.write(Self.document(report).text + "\n")
+        } else {
+            let sent = report.sent.filter { $0.rows > 0 }.map { "\($0.rows) \($0.table)" }.joined(separator: ", ")
+            console.line("sent: \(sent.isEmpty ? "nothing" : sent)")
+            for line in report.notes + report.errors { Console.error(line) }
+            Console.write(
+                "imported \(report.memories) memories and \(report.links) links, \(report.errors.count) errors\n")
+            if let counts = report.counts {
+                Console.write(
+                    "created \(counts.created), replaced \(counts.replaced), unchanged \(counts.unchanged), "
+                        + "skipped \(counts.skipped)\n")
+            }
+            if !report.leftOut.isEmpty { print("not taken over: \(report.leftOut.joined(separator: ", "))") }
+        }
+        if !report.errors.isEmpty { throw ExitCode(ExitStatus.failure) }
+    }
+
+    private static func document(_ report: Importer.Report) -> JSONObject {
+        func strings(_ lines: [String]) -> JSONValue { .array(lines.map { .string($0) }) }
+        var document = JSONObject([
+            ("errors", strings(report.errors)), ("imported", .integer(Int64(report.memories))),
+            ("left_out", strings(report.leftOut)), ("links", .integer(Int64(report.links))),
+            ("notes", strings(report.notes)), ("warnings", strings(report.warnings)),
+        ])
+        if let counts = report.counts {
+            document["created"] = .integer(Int64(counts.created))
+            document["replaced"] = .integer(Int64(counts.replaced))
+            document["unchanged"] = .integer(Int64(counts.unchanged))
+            document["skipped"] = .integer(Int64(counts.skipped))
+        }
+        return document
+    }
+}

@@ -1,0 +1,90 @@
+/// The flags of `mneme serve` that say who is let in, and the files and spans of time that commands about keys take.
+import ArgumentParser
+import ClusterTools
+import Foundation
+import JSON
+import MCPRelay
+import Operations
+import Posix
+import Server
+
+struct KeyFlags: ParsableArguments {
+    @Flag(help: "Refuse to start open, and never serve a caller without a key.")
+    var requireKeys = false
+    @Option(help: ArgumentHelp("File with one key that may do everything, as api_key of v0.6.3.", valueName: "file"))
+    var apiKeyFile: String?
+    @Option(
+        help: ArgumentHelp(
+            "IP addresses or certificate fingerprints of stores that may sync without a key.", valueName: "a,b"))
+    var syncFrom: [String] = []
+
+    func options() throws -> DoorOptions {
+        try DoorOptions(sharedKey: sharedKey(), requiresKeys: requireKeys, syncFrom: syncFrom.flatMap(\.commaParts))
+    }
+
+    func sharedKey() throws -> String? {
+        if let apiKeyFile { return try Self.checked(KeyFile.text(apiKeyFile), in: "--api-key-file \(apiKeyFile)") }
+        let former = FormerSettings(
+            ProcessInfo.processInfo.environment, isCalledByFormerName: Mneme.isCalledByFormerName)
+        if let path = former.unreadablePath {
+            throw ToolError("cannot read \(path), which may hold an api_key; AI_MEMORY_NO_CONFIG=1 starts without it")
+        }
+        guard let key = former.apiKey else { return nil }
+        guard !key.contains("\\") else {
+            throw ToolError("api_key of config.toml has a backslash: put the key into a file for --api-key-file")
+        }
+        return try Self.checked(WrittenText.trimmed(key), in: "api_key of config.toml")
+    }
+
+    private static func checked(_ key: String, in place: String) throws -> String {
+        guard !key.isEmpty else { throw ToolError("\(place) is empty; it must hold one key") }
+        guard key.utf8.allSatisfy({ $0 == 0x20 || ASCII.isVisible($0) }) else {
+            throw ToolError("\(place) must hold one key, on one line and in visible ASCII")
+        }
+        return key
+    }
+}
+
+enum KeyFile {
+    /// The text without a byte order mark and the blanks around it.
+    static func text(_ path: String) throws -> String {
+        do {
+            let data = try FileHandle(forReadingFrom: URL(fileURLWithPath: path)).readToEnd() ?? Data()
+            return WrittenText.trimmed(String(decoding: WrittenText.utf8(Array(data)), as: UTF8.self))
+        } catch {
+            throw ToolError("cannot read \(path): \(error.localizedDescription)")
+        }
+    }
+
+    /// The bytes of the first PEM block with this label.
+    static func block(_ label: String, in text: String) -> [UInt8]? {
+        guard let begin = text.range(of: "-----BEGIN \(label)-----"),
+            let end = text[begin.upperBound...].range(of: "-----END")
+        else { return nil }
+        return Data(base64Encoded: String(text[begin.upperBound..<end.lowerBound].filter { !$0.isWhitespace })).map {
+            Array($0)
+        }
+    }
+}
+
+enum TimeSpan {
+    static func seconds(_ text: String) throws -> Int64 {
+        let units: [Character: Int64] = ["s": 1, "m": 60, "h": 3_600, "d": 86_400]
+        guard let unit = text.last.flatMap({ units[$0] }), let count = UInt32(text.dropLast()) else {
+            throw ValidationError("write it as 30s, 10m, 12h or 90d")
+        }
+        return Int64(count) * unit
+    }
+}
+
+extension String {
+    var commaParts: [String] { split(separator: ",").map { WrittenText.trimmed(String($0)) } }
+}
+
+extension JSONValue {
+    /// A field as a cell of a table. Names are the callers' own, and must not be able to forge a line.
+    func cell(_ name: String) -> String {
+        guard let value = self[name], !value.isNull else { return "-" }
+        return value.stringValue.flatMap { $0.utf8.contains { $0 < 0x20 } ? nil : $0 } ?? value.text
+    }
+}

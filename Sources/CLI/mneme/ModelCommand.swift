@@ -1,0 +1,115 @@
+/// `mneme model fetch` and `list`: the models of this machine.
+import ArgumentParser
+import ClusterTools
+import Embedding
+import Foundation
+import JSON
+import ModelHub
+import Posix
+
+struct ModelCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "model",
+        abstract: "Fetch, list and choose the models that recall finds and ranks with.",
+        discussion: """
+            mneme model fetch
+            mneme model fetch e5-small-v2 && mneme model use e5-small-v2
+            mneme model list
+            """,
+        subcommands: [Fetch.self, List.self, ModelUseCommand.self])
+
+    /// Where a node with this environment looks for the model.
+    private static func folder(of model: KnownModel) throws(ToolError) -> String {
+        let environment = ProcessInfo.processInfo.environment
+        if model == .defaultEmbedder, let named = environment["MNEME_MODEL_DIR"], !named.isEmpty { return named }
+        guard let folder = ModelFolders(environment: environment).folder(of: model) else {
+            throw ToolError("there is no place for models: set HOME or XDG_CACHE_HOME")
+        }
+        return folder
+    }
+
+    struct Fetch: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Fetch models from huggingface.co, or from the mirror in $HF_ENDPOINT.",
+            discussion: "Every file is checked by SHA-256. A fetch that was interrupted goes on where it ended.")
+
+        @Argument(help: "As in `mneme model list`. (default: the default embedder and the reranker)")
+        var names: [String] = []
+        @Option(name: .customLong("dir"), help: "Put the files of one model here. (default: where a node looks)")
+        var directory: String?
+
+        func validate() throws {
+            if let unknown = names.first(where: { KnownModel.named($0) == nil }) {
+                let known = KnownModel.all.map(\.name).joined(separator: ", ")
+                throw ValidationError("no model is called '\(unknown)'; there are \(known)")
+            }
+            if let directory, directory.isEmpty || names.count != 1 {
+                throw ValidationError("--dir takes a folder, and the name of exactly one model")
+            }
+        }
+
+        func run() async throws {
+            let hub = try ModelHub(environment: ProcessInfo.processInfo.environment)
+            let models = names.isEmpty ? [.defaultEmbedder, .defaultReranker] : names.compactMap(KnownModel.named)
+            for model in models {
+                let folder = try directory ?? ModelCommand.folder(of: model)
+                let line = ProgressLine()
+                defer { line.finish() }
+                let isNew = try await hub.fetch(model, into: folder) { event in
+                    switch event {
+                    case .progress(let file, let count):
+                        line.show("\(model.name) \(file.name)", done: count, of: file.byteCount)
+                    case .setAside(let path): line.note("a file with other content was in the way; it is now \(path)")
+                    }
+                }
+                line.finish()
+                print("\(model.name): \(isNew ? "fetched into" : "complete already in") \(folder)")
+                if isNew { print("  " + advice(model, folder)) }
+            }
+        }
+
+        private func advice(_ model: KnownModel, _ folder: String) -> String {
+            if directory == nil, model == .defaultEmbedder || model.role == .reranker {
+                return "nodes use it from their next start"
+            }
+            if directory == nil {
+                return "use it with: mneme model use \(model.name), or mneme serve --model \(model.name)"
+            }
+            let flag = model.role == .reranker ? "--rerank-model" : "--model"
+            return "use it with: mneme serve \(flag) \(folder.shellWord)"
+        }
+    }
+
+    struct List: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Show which models there are, and which are here.")
+
+        @Flag(help: "Print JSON, with the address, size and SHA-256 of every file.")
+        var json = false
+
+        func run() throws {
+            let hub = try ModelHub(environment: ProcessInfo.processInfo.environment)
+            var table = TextTable([
+                ("name", .left), ("role", .left), ("size", .right), ("state", .left), ("about", .left),
+                ("folder", .left),
+            ])
+            var documents: [JSONValue] = []
+            for model in KnownModel.all {
+                let folder = try ModelCommand.folder(of: model)
+                let state = ModelHub.presence(of: model, in: folder).rawValue
+                let size = ProgressEstimate.text(bytes: model.files.reduce(0) { $0 + $1.byteCount })
+                table.add([model.name, model.role.rawValue, size, state, model.summary, folder])
+                let files = model.files.map { file -> JSONValue in
+                    [
+                        "name": .string(file.name), "bytes": .integer(Int64(file.byteCount)),
+                        "sha256": .string(file.sha256), "url": .string(hub.url(of: file, in: model)),
+                    ]
+                }
+                documents.append([
+                    "name": .string(model.name), "role": .string(model.role.rawValue), "state": .string(state),
+                    "folder": .string(folder), "files": .array(files),
+                ])
+            }
+            if json { Output.json((["models": .array(documents)] as JSONValue).text) } else { print(block: table.text) }
+        }
+    }
+}

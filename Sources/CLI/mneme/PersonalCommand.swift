@@ -1,0 +1,133 @@
+/// `mneme personal`: the node that `mneme mcp` and the memory commands start by themselves.
+import ArgumentParser
+import Client
+import ClusterTools
+import Foundation
+import JSON
+import LegacyCLI
+import PersonalNode
+import Posix
+import Server
+import StateMachine
+
+struct PersonalCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "personal", abstract: "Look at, or stop, your own node, which starts and ends by itself.",
+        subcommands: [Status.self, Stop.self, Run.self], defaultSubcommand: Status.self)
+
+    /// A release that keeps the feature level raises the last term, so that its node replaces a running older one.
+    static let generation = Int(FeatureLevel.max) * 1_000 + 1
+    static let node = PersonalNode(
+        .usual(ProcessInfo.processInfo.environment),
+        build: .init(generation: generation, executable: SystemText.ownExecutable()))
+
+    struct Status: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Say where your node is, and whether it runs.")
+        @Flag(help: "One line of JSON on standard output.") var json = false
+
+        func run() async throws {
+            let (directory, id) = (node.directory, try await node.report(until: .now + .seconds(5))?.processID)
+            let facts: JSONValue = [
+                "directory": .string(directory.path), "endpoint": .string("\(directory.endpoint)"),
+                "pid": id.map { .integer(Int64($0)) } ?? .null,
+            ]
+            let state = id.map { "running as process \($0) at \(directory.endpoint)" } ?? "not running"
+            Console.write((json ? facts.text : "\(directory.path): \(state)") + "\n")
+        }
+    }
+
+    struct Stop: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Stop your node. The next call starts it again.")
+
+        func run() async throws { try await node.stop(until: .now + .seconds(60)) }
+    }
+
+    /// Builds start each other by this command, so its form stays: the directory, and its lock as standard input.
+    struct Run: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(shouldDisplay: false)
+        private static let idleSecondsDefault: UInt32 = 300
+
+        @Argument var directory: String
+
+        func run() async throws {
+            let environment = ProcessInfo.processInfo.environment
+            var configuration = try Self.serveConfiguration(directory + "/data")
+            configuration.model = .ofEnvironment
+            let settings = NodeSettings(in: PersonalDirectory(path: directory))
+            configuration.take(settings)
+            let usualSeconds = settings == nil ? Self.idleSecondsDefault : NodeSettings.idleSeconds
+            guard let idleSeconds = UInt32(environment["MNEME_IDLE_SECONDS"] ?? "\(usualSeconds)"),
+                idleSeconds > 0
+            else { throw ToolError("MNEME_IDLE_SECONDS must be a number of seconds, at least 1") }
+            try enter()
+            configuration.personal = PersonalListener(
+                directory: directory, socketName: PersonalDirectory.socketName, idleTime: .seconds(idleSeconds),
+                generation: generation)
+            let logger = NodeOutput.logger(label: "mneme")
+            let end = try await NodeServer(configuration: configuration, logger: logger).run()
+            if case .refused(let reason) = end { throw ToolError(reason) }
+        }
+
+        private func enter() throws(ToolError) {
+            var (input, lock) = (stat(), stat())
+            guard chdir(directory) == 0, fstat(0, &input) == 0, stat("node.lock", &lock) == 0,
+                (input.st_dev, input.st_ino) == (lock.st_dev, lock.st_ino), flock(0, LOCK_EX | LOCK_NB) == 0
+            else { throw ToolError("this node is started by `mneme mcp`; use `mneme serve` for a server") }
+            umask(0o077)
+        }
+
+        private static func serveConfiguration(_ data: String) throws -> ServeConfiguration {
+            let flags = ServeFlags(dataDirectory: data, host: "127.0.0.1", port: 0)
+            var configuration = try ServeConfiguration(flags: flags, founding: ServeConfiguration.founding(of: flags))
+            configuration.listen = nil
+            configuration.takePersonalSizes()
+            return configuration
+        }
+    }
+}
+
+extension ServeConfiguration {
+    mutating func takePersonalSizes() {
+        // Segments are allocated ahead, and a laptop should not pay a server's room for a few notes.
+        segmentBytes = 16 << 20
+        checkpointBytes = segmentBytes
+        // Entries are kept for followers, and there are none.
+        compactionKeepEntries = 100
+    }
+}
+
+extension ModelChoice {
+    /// For a node that is about to change its working directory, behind which a relative path would lead elsewhere.
+    static var ofEnvironment: ModelChoice {
+        let environment = ProcessInfo.processInfo.environment
+        guard let model = environment["MNEME_MODEL_DIR"], !model.isEmpty, environment["MNEME_EMBEDDINGS"] != "off"
+        else {
+            return .usual
+        }
+        return .directory(URL(fileURLWithPath: model).path)
+    }
+}
+
+extension ClientArguments {
+    /// For the commands about memories: the named endpoints, else a server on this machine, else the person's own node.
+    /// Commands about a cluster never fall back, because that would hide a server that is down.
+    func memoryEndpoints() async throws -> [Endpoint] {
+        guard !Self.areNamed(endpoints), await !PersonalNode.isServed(at: .default) else {
+            return try parsedEndpoints()
+        }
+        let (node, deadline) = (PersonalCommand.node, ContinuousClock.now + .seconds(timeout))
+        if try await node.report(until: deadline) == nil {
+            Console.error("note: no server at \(Endpoint.default); starting your own node in \(node.directory.path)")
+        }
+        try await node.reach(until: deadline)
+        return [node.directory.endpoint]
+    }
+
+    func memoryClient(agentID: String? = nil) async throws -> MemoryClient {
+        MemoryClient(endpoints: try await memoryEndpoints(), options: options(agentID: agentID))
+    }
+
+    static func areNamed(_ endpoints: String?) -> Bool {
+        endpoints != nil || ProcessInfo.processInfo.environment["MNEME_ENDPOINTS"]?.isEmpty == false
+    }
+}

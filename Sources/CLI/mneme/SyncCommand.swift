@@ -1,0 +1,49 @@
+/// `mneme sync` exchanges memories once between a cluster and a database file of v0.6.3.
+import ArgumentParser
+import Client
+import ClusterTools
+import Import
+import Posix
+
+struct SyncCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "sync",
+        abstract: "Bring the cluster and a v0.6.3 database file to the same rows.",
+        discussion: """
+            mneme sync ai-memory.db --dry-run
+            mneme sync ai-memory.db --direction merge --endpoints 127.0.0.1:9077,127.0.0.1:9078
+
+            merge lets the newer row win on both sides; pull and push overwrite what is there. Memories and links are taken
+            over. The file is written in one transaction, and may be in use meanwhile.
+            """)
+
+    @Argument(help: "The database file (schema 16).")
+    var file: String
+    @Option(
+        name: [.customShort("d"), .long],
+        help: "pull: from the file into the cluster; push: from the cluster into the file; merge: both.")
+    var direction = "merge"
+    @Flag(help: "Only count, by id and time of change.")
+    var dryRun = false
+    @Flag(help: "Leave the authors of pulled rows as they are, instead of naming this agent.")
+    var trustSource = false
+    @Option(help: "Acting agent. (env AI_MEMORY_AGENT_ID)")
+    var agentId: String?
+    @OptionGroup var client: ClientArguments
+
+    func run() async throws {
+        do {
+            let direction = try FileSync.Direction(parsing: direction)
+            let agent = try CallerIdentity.agentID(flag: agentId)
+            let sync = FileSync(
+                endpoints: try await client.memoryEndpoints(), options: client.options(agentID: agent),
+                agentID: trustSource ? nil : agent)
+            let report = try await sync.run(path: file, direction, isDryRun: dryRun)
+            Console.write((client.json ? report.json.text : report.text) + "\n")
+            for row in report.refused { Console.error("left out: \(row)") }
+        } catch let error as ToolError {
+            Console.error(block: "Error: \(error)")
+            throw ExitCode(ExitStatus.failure)
+        }
+    }
+}

@@ -1,0 +1,84 @@
+/// Who did what, and the public keys by which agents prove what they wrote.
+import APICodec
+import HTTPServer
+import JSON
+import Operations
+
+enum AuditRoutes {
+    static let all = [
+        Route("GET", "/api/v2/audit", .audit, audit, terms: .consistency),
+        Route("GET", "/api/v2/signers", .read, signers),
+        Route("POST", "/api/v2/signers", .write, register),
+        Route("GET", "/api/v2/signers/{name}", .read, signer),
+        Route("DELETE", "/api/v2/signers/{name}", .write, revoke),
+    ]
+
+    private static func audit(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.understood(query: ["agent_id", "key", "id", "namespace", "since", "until", "before", "limit"])
+        var (asked, query) = (AuditQuery(), call.query)
+        (asked.agentID, asked.key) = try (query.text("agent_id"), query.text("key"))
+        (asked.id, asked.namespace) = try (query.text("id"), query.text("namespace"))
+        if let since = try query.time("since") { asked.sinceNanoseconds = Timestamp.parse(since) ?? .min }
+        if let until = try query.time("until", isEnd: true) { asked.untilNanoseconds = Timestamp.parse(until) ?? .max }
+        if let before = try query.unsigned("before") { asked.before = Int64(before) }
+        asked.limit = try query.unsigned("limit") ?? asked.limit
+        let page = try await call.operations.audit(asked, call.caller)
+        let fields: JSONValue = [
+            "count": .count(page.value.rows.count), "forgotten_through_index": .number(page.value.forgottenIndex),
+            "next": .nullable(page.value.next.map { String($0) }),
+        ]
+        return try await call.answer(
+            fields, lists: ["changes": ListMember(page.value.rows) { document($0.change, $0.credential) }],
+            at: page.stamp)
+    }
+
+    private static func document(_ change: Change, _ credential: Credential?) -> JSONValue {
+        var object = JSONObject()
+        object["address"] = .nullable(credential?.address)
+        object["agent_id"] = .nullable(change.agentID)
+        object["at"] = .string(Timestamp.text(nanoseconds: change.atNanoseconds))
+        object["detail"] = .nullable(change.detail == Change.announced ? nil : change.detail)
+        object["id"] = .string(change.id)
+        object["index"] = .number(Change.index(ofNumber: change.number))
+        object["key"] = .nullable(credential?.kind.name)
+        object["kind"] = .string(change.kind.name)
+        object["origin"] = .nullable(change.origin)
+        object["other"] = .nullable(change.other)
+        return .object(object)
+    }
+
+    private static func signers(_ call: RouteCall) async throws -> APIResponse {
+        let found = try await call.operations.signers(call.caller)
+        return try await call.answer(
+            ["count": .count(found.value.count)], lists: ["signers": ListMember(found.value) { document($0) }],
+            at: found.stamp)
+    }
+
+    private static func signer(_ call: RouteCall) async throws -> APIResponse {
+        let found = try await call.operations.signer(call.parameter, call.caller)
+        return found.answer(200, document(found.value))
+    }
+
+    private static func register(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.understood(body: ["agent_id", "label", "public_key"], needsBody: true)
+        guard let key = [UInt8](hexadecimal: try fields.requiredText("public_key"), count: Ed25519.keyBytes) else {
+            throw APIFailure.bad("public_key must be the 32 bytes of an Ed25519 key, as 64 hexadecimal digits")
+        }
+        let name = try await call.operations.registerSigner(
+            agent: fields.optionalText("agent_id"), label: fields.optionalText("label"), publicKey: key, call.caller)
+        return name.answer(201, ["name": .string(name.value), "public_key": .string(hexadecimal(key))])
+    }
+
+    private static func revoke(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.understood()
+        return try await call.operations.revokeSigner(call.parameter, call.caller).answer(
+            200, ["name": .string(call.parameter), "revoked": true])
+    }
+
+    private static func document(_ signer: Signer) -> JSONValue {
+        [
+            "name": .string(signer.name), "public_key": .string(hexadecimal(signer.publicKey)),
+            "revoked": .bool(signer.isRevoked),
+        ]
+    }
+}

@@ -1,0 +1,28 @@
+/// The route that answers with a backup, byte for byte the file that `mneme backup` saves.
+import BackupFormat
+import HTTPServer
+import Operations
+
+enum BackupRoutes {
+    static let all = [Route("GET", "/cluster/v1/backup", .admin, backup)]
+
+    private static func backup(_ call: RouteCall) async throws -> APIResponse {
+        let copy = try await call.operations.backup(call.caller)
+        let frame = try BackupFrame(copy.manifest)
+        let headers = [
+            ("content-type", "application/octet-stream"),
+            ("x-mneme-applied-index", "\(copy.manifest.index)"),
+        ]
+        var response = APIResponse(status: 200, headers: APIHeaders(headers), body: frame.head)
+        response.stream = { body in
+            var offset = 0
+            while offset < copy.manifest.stateBytes {
+                let piece = try await call.operations.piece(of: copy, atBytes: offset, call.caller)
+                try await body.write(piece)
+                offset += piece.count
+            }
+            try await body.write(frame.tail)
+        }
+        return response
+    }
+}

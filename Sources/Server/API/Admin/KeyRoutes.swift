@@ -1,0 +1,149 @@
+/// Keys, and whether they are required. A field that is not understood is refused: it might have narrowed the key.
+import APICodec
+import HTTPServer
+import JSON
+import Operations
+
+enum KeyRoutes {
+    static let all = [
+        Route("GET", "/cluster/v1/keys", .admin, list),
+        Route("POST", "/cluster/v1/keys", .admin, create, terms: .idempotency),
+        Route("DELETE", "/cluster/v1/keys/{id}", .admin, revoke, terms: .idempotency),
+        Route("POST", "/cluster/v1/keys/{id}/rotate", .admin, rotate, terms: .idempotency),
+        Route("PUT", "/cluster/v1/access", .admin, require, terms: .idempotency),
+        Route("GET", "/api/v2/whoami", .open, whoAmI, terms: .consistency),
+    ]
+
+    private static let inputFields = ["secret_sha256", "certificate_sha256", "certificate_name", "ttl_secs"]
+
+    private static func list(_ call: RouteCall) async throws -> APIResponse {
+        let keys = try await call.operations.keys(call.caller)
+        return try await call.answer(
+            ["count": .count(keys.count), "mode": .string("\(call.operations.doorStanding.mode)")],
+            lists: ["keys": ListMember(keys) { document($0, call) }], at: nil)
+    }
+
+    private static func create(_ call: RouteCall) async throws -> APIResponse {
+        let known = ["agent_id", "grants", "gradually", "requests_per_second", "bytes_per_second", "waiting_requests"]
+        let fields = try call.understood(body: known + inputFields, needsBody: true, refusesNull: true)
+        var limits = AccessKey.Limits()
+        limits.requestsPerSecond = try fields.optionalUnsigned("requests_per_second") ?? 0
+        limits.bytesPerSecond = try fields.optionalUnsigned("bytes_per_second") ?? 0
+        limits.waitingRequests = try fields.optionalUnsigned("waiting_requests") ?? 0
+        let grants = try fields.elements("grants", isRequired: true).map(grant)
+        let made = try await call.operations.createKey(
+            for: fields.requiredText("agent_id"), grants: grants, limits: limits, input(fields),
+            isGradual: fields.optionalBool("gradually") ?? false, isRelayed: call.request.isRelayed, call.caller)
+        return answer(made, call)
+    }
+
+    private static func rotate(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.understood(body: inputFields + ["grace_secs"], refusesNull: true)
+        let made = try await call.operations.rotateKey(
+            id: call.parameter, input(fields), graceSeconds: fields.optionalInteger64("grace_secs") ?? 0, call.caller)
+        return answer(made, call)
+    }
+
+    private static func revoke(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.understood()
+        return try await call.operations.revokeKey(id: call.parameter, call.caller).answer(
+            200, ["id": .string(call.parameter), "revoked": true])
+    }
+
+    private static func require(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.understood(body: ["required"], needsBody: true)
+        guard let isRequired = try fields.optionalBool("required") else { throw fields.missing("required") }
+        return try await call.operations.requireKeys(isRequired, call.caller).answer(
+            200, ["required": .bool(isRequired)])
+    }
+
+    private static func whoAmI(_ call: RouteCall) async throws -> APIResponse {
+        guard let key = try await call.operations.ownKey(call.caller) else {
+            return APIResponse(200, ["agent_id": .nullable(call.caller.name), "id": .null])
+        }
+        return APIResponse(200, document(key, call))
+    }
+
+    private static func grant(_ value: JSONValue) throws -> Grant {
+        guard value.objectValue?.count == 2, let names = value["may"]?.arrayValue,
+            let pattern = value["in"]?.stringValue
+        else {
+            throw APIFailure.bad(#"a grant is written {"may": ["write"], "in": "ops/**"}"#)
+        }
+        var grant = Grant([], in: WrittenText.trimmed(pattern))
+        for name in names {
+            guard let role = Access.roles.first(where: { $0.key == name.stringValue }) else {
+                throw APIFailure.bad(
+                    "\(Validation.shortened(name.text)) is no role; there are \(Access.all.names.joined(separator: ", "))"
+                )
+            }
+            grant.roles.formUnion(role.value)
+        }
+        return grant
+    }
+
+    private static func input(_ fields: BodyFields) throws -> KeyInput {
+        var input = KeyInput()
+        input.lifeSeconds = try fields.optionalInteger64("ttl_secs")
+        let kinds: [AccessKey.Proof] = [.secret, .certificate, .subject]
+        for (name, kind) in zip(inputFields, kinds) {
+            guard let text = try fields.optionalText(name) else { continue }
+            guard input.proof == nil else { throw APIFailure.bad("a key has one proof, and \(name) is a second") }
+            guard !text.isEmpty,
+                let hash = kind == .subject ? AccessKey.hash(subject: text) : [UInt8](hexadecimal: text, count: 32)
+            else {
+                throw APIFailure.bad("\(name) must be \(kind == .subject ? "a name" : "64 hexadecimal digits")")
+            }
+            input.proof = (kind, hash)
+        }
+        return input
+    }
+
+    private static func answer(_ made: Stamped<NewKey>, _ call: RouteCall) -> APIResponse {
+        let body = document(made.value.key, call).adding("mode", .string("\(call.operations.doorStanding.mode)"))
+        return made.answer(201, body.adding("secret", made.value.secret.map(JSONValue.string)))
+    }
+
+    private static func document(_ key: AccessKey, _ call: RouteCall) -> JSONValue {
+        var object = JSONObject()
+        object["agent_id"] = .string(key.agentID)
+        object["bytes_per_second"] = .count(key.limits.bytesPerSecond)
+        object["created_at"] = .string(Timestamp.text(nanoseconds: key.createdNanoseconds))
+        object["expires_at"] = .nullable(
+            key.endNanoseconds == .max ? nil : Timestamp.text(nanoseconds: key.endNanoseconds))
+        object["grants"] = .array(key.grants.map { ["in": .string($0.pattern), "may": .strings($0.roles.names)] })
+        object["id"] = .string(key.id.description)
+        object["proof"] = .string("\(key.proof)")
+        object["requests_per_second"] = .count(key.limits.requestsPerSecond)
+        object["state"] = .string(call.operations.state(of: key))
+        object["waiting_requests"] = .count(key.limits.waitingRequests)
+        return .object(object)
+    }
+}
+
+extension DoorStanding {
+    var json: JSONValue {
+        let callers = keyless.map { caller -> JSONValue in
+            [
+                "address": .string(caller.address), "agent_id": .nullable(caller.name),
+                "last_at": .string(Timestamp.text(nanoseconds: caller.lastNanoseconds)),
+                "requests": .count(caller.requestCount),
+            ]
+        }
+        return [
+            "mode": .string("\(mode)"), "warning": .nullable(isExposed ? DoorOptions.warning : nil),
+            "without_key": .array(callers),
+        ]
+    }
+
+    func write(to text: inout PrometheusText) {
+        func add(_ name: String, _ kind: PrometheusText.Kind, _ value: Int, _ help: String) {
+            text.family("mneme_keys_" + name, kind, help)
+            text.sample("mneme_keys_" + name, value)
+        }
+        add("limited_total", .counter, limitedCount, "Requests beyond a limit of their key.")
+        add("open_to_network", .gauge, isExposed ? 1 : 0, "1 while \(DoorOptions.warning).")
+        add("refused_total", .counter, refusalCount, "Requests that were refused for want of a valid key.")
+        add("required", .gauge, mode == .required ? 1 : 0, "1 when this node serves nobody without a key.")
+    }
+}

@@ -1,0 +1,22 @@
+/// The members `elections` and `leader_state` of a node's status.
+import APICodec
+import JSON
+import Operations
+
+extension LeaderReport.Election {
+    var document: JSONValue {
+        [
+            "at": .string(Timestamp.text(nanoseconds: atNanoseconds)), "leader_id": .number(leaderID),
+            "leaderless_ms": .number(leaderlessMilliseconds), "term": .number(term),
+        ]
+    }
+}
+
+extension LeaderReport.State {
+    var document: JSONValue {
+        [
+            "applied_index": .number(appliedIndex), "digest_prefix": .string(hexadecimal(digestPrefix)),
+            "heard_ms_ago": .number(heardMillisecondsAgo), "same": isSame.map(JSONValue.bool) ?? .null,
+        ]
+    }
+}

@@ -1,0 +1,36 @@
+/// The cluster's embedding model: the route that changes it, and what the status says of it.
+import APICodec
+import HTTPServer
+import JSON
+import Operations
+
+enum ModelRoutes {
+    static let all = [Route("PUT", "/cluster/v1/model", .admin, use, terms: .idempotency)]
+
+    private static func use(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.understood(body: ["name", "force"], needsBody: true)
+        let found = try await call.operations.useModel(
+            fields.requiredText("name"), isForced: fields.optionalBool("force") ?? false, call.caller)
+        let change = found.value
+        return found.answer(
+            change.isUnderWay ? 202 : 200,
+            [
+                "model": .string(change.tag), "state": change.isUnderWay ? "under way" : "done",
+                "warning": .nullable(change.warning),
+            ])
+    }
+
+    static func document(_ status: NodeStatus, _ call: RouteCall) -> JSONValue {
+        let nodes = status.members.map { member -> JSONValue in
+            let told = status.models.nodes[member.id]
+            return [
+                "files": .strings(told?.files ?? []), "id": .number(member.id), "loaded": .strings(told?.loaded ?? []),
+            ]
+        }
+        return [
+            "answering": .nullable(call.operations.vectorModel?.tag), "current": .nullable(status.models.current),
+            "next": .nullable(status.models.next), "next_vectors": status.nextVectors.map(NodeRoutes.document) ?? .null,
+            "nodes": .array(nodes), "warnings": .strings(status.modelWarnings),
+        ]
+    }
+}

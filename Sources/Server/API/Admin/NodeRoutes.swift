@@ -1,0 +1,194 @@
+import APICodec
+/// The routes under `/cluster/v1` that show this node, its digests, its peers and its webhooks.
+import HTTPServer
+import JSON
+import MCP
+import Operations
+
+enum NodeRoutes {
+    static let all = [
+        Route("GET", "/cluster/v1/status", .monitor, status),
+        Route("GET", "/cluster/v1/metrics", .monitor, ownMetrics),
+        Route("GET", "/cluster/v1/digests", .admin, digests),
+        Route("GET", "/cluster/v1/digests/{table}", .admin, rowDigests),
+        Route("GET", "/cluster/v1/webhooks", .admin, webhooks, terms: .consistency),
+        Route("POST", "/cluster/v1/webhooks/{id}/resend", .admin, resend, terms: .consistency),
+        Route("DELETE", "/cluster/v1/peers", .admin, forgetPeer),
+    ]
+
+    private static func status(_ call: RouteCall) async throws -> APIResponse {
+        let status = await call.operations.status(call.caller)
+        let federation = await federationDocument(call)
+        let tls = status.transport?.document ?? .null
+        let body: JSONValue = [
+            "applied_index": .number(status.appliedIndex), "clock": document(status.clock),
+            "cluster_id": .string(status.clusterID),
+            "cluster_identity": MembershipRoutes.hexadecimal(status.clusterIdentity),
+            "commit_index": .number(status.commitIndex), "digest": .string(status.digest),
+            "elections": .array(status.leaders.elections.map(\.document)),
+            "leader_state": status.leaders.state?.document ?? .null,
+            "federation": federation, "keys": call.operations.doorStanding.json,
+            "first_index": .number(status.firstIndex), "last_index": .number(status.lastIndex),
+            "leader_id": .number(status.leaderID), "log_bytes": .number(status.logBytes),
+            "membership": .string(status.membership), "node_id": .number(status.nodeID),
+            "model": ModelRoutes.document(status, call),
+            "peers": .array(status.members.map(MembershipRoutes.document)), "role": .string(status.role),
+            "storage": storageDocument(status.storage), "tls": tls,
+            "term": .number(status.term), "uptime_ms": .number(status.uptimeMilliseconds),
+            "vectors": status.vectors.map(document) ?? .null, "version": .string(Offer.productVersion),
+        ]
+        return .json(200, body.encoded())
+    }
+
+    private static func storageDocument(_ report: StorageReport?) -> JSONValue {
+        guard let report else { return .null }
+        var parts = JSONObject()
+        for part in StorageReport.Part.allCases {
+            let (bytes, budget) = (report.bytes[part, default: 0], report.budgetBytes[part, default: 0])
+            let document: JSONValue = [
+                "budget_bytes": .number(budget), "budget_percent": .double(report.percent(budget)),
+                "bytes": .number(bytes), "percent": .double(report.percent(bytes)),
+            ]
+            parts[part.rawValue] = document
+        }
+        return [
+            "free_bytes": .number(report.freeBytes), "low": .bool(report.isLow), "parts": .object(parts),
+            "problems": .array(report.problems.map(JSONValue.string)), "room_bytes": .number(report.roomBytes),
+            "wanted_bytes": .number(report.wantedBytes),
+        ]
+    }
+
+    static func document(_ clock: NodeStatus.Clock) -> JSONValue {
+        [
+            "agreed_seconds_ago": .number(clock.agreedSecondsAgo), "disputed": .bool(clock.isDisputed),
+            "error_ms": .integer(clock.errorMilliseconds),
+        ]
+    }
+
+    static func document(_ report: VectorReport) -> JSONValue {
+        [
+            "count": .integer(Int64(report.vectors)), "memories": .integer(Int64(report.rows)),
+            "unlinked": .integer(Int64(report.unlinked)), "memory_bytes": .integer(Int64(report.bytes)),
+            "passages": .integer(Int64(report.passages)), "refused": .integer(Int64(report.refused)),
+            "last_refusal": .nullable(report.refusal),
+        ]
+    }
+
+    private static func federationDocument(_ call: RouteCall) async -> JSONValue {
+        guard let facts = call.operations.peers else { return .null }
+        let peers = await call.operations.peerViews(call.caller).map { view -> JSONValue in
+            [
+                "acked_at": .nullable(view.peer.ackedAt),
+                "acked_index": .number(Change.index(ofNumber: view.peer.acked)),
+                "address": .string(view.peer.address), "copying": .bool(!view.peer.copy.isEmpty),
+                "failures_in_a_row": .number(view.record?.failuresInARow),
+                "last_problem": .nullable(view.record?.lastProblem),
+                "owed_changes": .count(view.owed), "refused_changes": .integer(view.peer.parkedCount),
+            ]
+        }
+        return ["peers": .array(peers), "quorum_writes": .count(facts.quorumWrites)]
+    }
+
+    // MARK: Metrics
+
+    private static func ownMetrics(_ call: RouteCall) async throws -> APIResponse {
+        await metrics(after: PrometheusText(), call)
+    }
+
+    static func metrics(after start: PrometheusText, _ call: RouteCall) async -> APIResponse {
+        var text = start
+        call.counters.write(to: &text)
+        call.operations.doorStanding.write(to: &text)
+        write(await call.operations.peerViews(call.caller), to: &text)
+        text.append(await call.operations.metricsText(call.caller))
+        return APIResponse(
+            status: 200, headers: APIHeaders([("content-type", PrometheusText.contentType)]), body: text.bytes)
+    }
+
+    private static func write(_ views: [PeerView], to text: inout PrometheusText) {
+        guard !views.isEmpty else { return }
+        func family(
+            _ name: String, _ kind: PrometheusText.Kind, _ help: String, _ value: (PeerView) -> Int64?
+        ) {
+            text.family("mneme_peer_\(name)", kind, help)
+            for view in views {
+                guard let value = value(view) else { continue }
+                text.sample("mneme_peer_\(name)", labels: [("peer", view.peer.address)], value)
+            }
+        }
+
+        family("owed_changes", .gauge, "Changes that the peer has not been told.") { Int64($0.owed) }
+        family("lag_seconds", .gauge, "Since the peer last took something, while it is owed something.", \.lagSeconds)
+        family("refused_changes", .gauge, "Changes that the peer did not take, and is told again now and then.") {
+            $0.peer.parkedCount
+        }
+        family("failures_total", .counter, "Pushes that failed since this node started.") { view in
+            view.record.map { Int64(clamping: $0.failures) }
+        }
+        family("pulled_rows_total", .counter, "Rows taken from the peer since this node started.") { view in
+            view.record.map { Int64(clamping: $0.pulledRows) }
+        }
+    }
+
+    // MARK: Digests
+
+    private static func digests(_ call: RouteCall) async throws -> APIResponse {
+        let wantsTables = try call.query.bool("tables") ?? false
+        let recent = try call.operations.recentDigests(call.caller)
+        var lists = ["recent": ListMember(recent) { [.number($0.index), .string(hexadecimal($0.digest))] }]
+        guard wantsTables else { return try await call.answer([:], lists: lists, at: nil) }
+        let tables = try await call.operations.tableDigests(call.caller)
+        lists["tables"] = ListMember(tables.value) {
+            ["digest": .string(hexadecimal($0.digest)), "rows": .integer(Int64($0.rows)), "table": .string($0.table)]
+        }
+        return try await call.answer(["applied_index": .number(tables.stamp?.appliedIndex)], lists: lists, at: nil)
+    }
+
+    private static func rowDigests(_ call: RouteCall) async throws -> APIResponse {
+        let found = try await call.operations.rowDigests(
+            of: call.parameter, offset: call.query.unsigned("offset") ?? 0, limit: call.query.unsigned("limit"),
+            call.caller)
+        let rows = ListMember(found.value) { .strings([$0.key, hexadecimal($0.digest)]) }
+        return try await call.answer(
+            ["applied_index": .number(found.stamp?.appliedIndex)], lists: ["rows": rows], at: nil)
+    }
+
+    // MARK: Webhooks and peers
+
+    private static func webhooks(_ call: RouteCall) async throws -> APIResponse {
+        let found = try await call.operations.webhooks(call.caller)
+        let rows = ListMember.loaded(weightBytes: found.value.reduce(0) { $0 + 256 * (1 + $1.refused.count) }) {
+            writer in
+            for webhook in found.value {
+                let refused = webhook.refused.map { item -> JSONValue in
+                    [
+                        "delivery": .string("\(item.change)"), "memory_id": .string(item.id),
+                        "reason": .string(item.reason),
+                    ]
+                }
+                writer.value([
+                    "id": .string(webhook.subscription.id), "refused": .array(refused),
+                    "told_index": .number(webhook.toldIndex),
+                    "url": .string(webhook.subscription.url), "waiting": .count(webhook.waitingCount),
+                ])
+            }
+        }
+        return try await call.answer(["count": .count(found.value.count)], lists: ["webhooks": rows], at: found.stamp)
+    }
+
+    private static func resend(_ call: RouteCall) async throws -> APIResponse {
+        let named = call.request.body.isEmpty ? nil : try call.body().optionalText("delivery")
+        let delivery = named.flatMap { Int64($0) }
+        if named != nil, delivery == nil { throw APIFailure.bad("delivery is a number, as x-mneme-delivery has it") }
+        let result = try await call.operations.resend(to: call.parameter, delivery: delivery, call.caller)
+        return result.answer(200, ["id": .string(call.parameter), "resent": .count(result.value)])
+    }
+
+    private static func forgetPeer(_ call: RouteCall) async throws -> APIResponse {
+        guard let address = try call.query.text("address"), !address.isEmpty else {
+            throw APIFailure.bad("address is required: that of the peer, as /cluster/v1/status shows it")
+        }
+        let result = try await call.operations.forgetPeer(address: address, call.caller)
+        return result.answer(200, ["address": .string(address), "forgotten": true])
+    }
+}

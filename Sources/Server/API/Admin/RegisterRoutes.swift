@@ -1,0 +1,57 @@
+import APICodec
+/// Registers: small values of any bytes, with compare-and-set by entity tags.
+import HTTPServer
+import JSON
+import Operations
+
+enum RegisterRoutes {
+    static let all = [
+        Route("GET", "/cluster/v1/registers/{key}", .read, show),
+        Route("PUT", "/cluster/v1/registers/{key}", .write, put),
+    ]
+
+    private static func show(_ call: RouteCall) async throws -> APIResponse {
+        let found = try await call.operations.register(call.parameter, call.caller)
+        var response = APIResponse(status: 200, body: found.value.value)
+        response.headers.fields.reserveCapacity(5)
+        response.add("content-type", "application/octet-stream")
+        response.mark(found.stamp)
+        return response.tagged(version: found.value.version)
+    }
+
+    private static func put(_ call: RouteCall) async throws -> APIResponse {
+        if call.request.bodyExceedsLimit { try MemoryOperations.checkRegister(key: call.parameter, valueBytes: .max) }
+        let result = try await call.operations.setRegister(
+            call.parameter, to: call.request.body, expectedVersion: registerCondition(call.request.headers), call.caller
+        )
+        let (isSet, version) = result.value
+        guard isSet else {
+            let text = "version differs: the register " + (version == 0 ? "is absent" : "has version \(version)")
+            let response = result.answer(409, ["error": .string(text), "version": .number(version)])
+            return version == 0 ? response : response.tagged(version: version)
+        }
+        var writer = JSONWriter()
+        writer.beginObject()
+        writer.key("key")
+        writer.string(call.parameter)
+        writer.key("version")
+        writer.integer(version)
+        writer.endObject()
+        return APIResponse(200, json: writer.bytes, at: result.stamp).tagged(version: version)
+    }
+
+    /// `If-Match: "n"` asks for exactly that version, `If-None-Match: *` for absence.
+    private static func registerCondition(_ headers: APIHeaders) throws(APIFailure) -> UInt64? {
+        if let value = try headers.single("If-None-Match") {
+            guard value == "*", headers["if-match"] == nil else {
+                throw .bad("If-None-Match must be *, and cannot be combined with If-Match")
+            }
+            return 0
+        }
+        switch try VersionCondition.ifMatch(headers) {
+        case .none: return nil
+        case .exactly(let version): return version
+        case .exists: throw .bad("If-Match: * is not offered for registers; name a version")
+        }
+    }
+}

@@ -1,0 +1,147 @@
+/// The OpenAPI 3.1 document of this build.
+///
+/// Methods, paths, rights and the headers of a caller's terms come from the table of routes, so they cannot differ from
+/// what the router does. The rest comes from each route's `RouteDescription`.
+import APICodec
+import HTTPServer
+import JSON
+import MCP
+import Operations
+
+enum OpenAPIDocument {
+    static let routes = [Route("GET", "/api/v2/openapi.json", .open, { _ in .json(200, bytes) })]
+
+    /// It is made when it is first asked for.
+    static let bytes: [UInt8] = json(of: Route.all + [Route.mcp { _ in APIResponse(status: 501) }]).encoded()
+
+    static func json(of routes: [Route]) -> JSONValue {
+        let described = RouteDescription.groups.flatMap { group in group.value.map { (tag: group.key, route: $0) } }
+        var paths = JSONObject()
+        var shapes = [failure]
+        for route in routes {
+            let found = described.first { $0.route.label == route.label }
+            let description = found?.route ?? RouteDescription(route.label, route.label, "Undescribed", answers: [:])
+            shapes += [description.query, description.body ?? .anything] + description.answers.values
+            paths[route.pattern] = (paths[route.pattern] ?? [:]).adding(
+                route.method.lowercased(), operation(route, description).adding("tags", found.map { [.string($0.tag)] })
+            )
+        }
+        let schemas = shapes.reduce(into: [String: JSONValue]()) { $0.merge($1.definitions) { first, _ in first } }
+        let shared = commonHeaders.members.map { ($0.name, parameter($0, in: "header")) }
+        let components: JSONValue = [
+            "parameters": .object(JSONObject(shared + position.members.map { ($0.name, parameter($0, in: "query")) })),
+            "headers": answerHeaders, "responses": ["Failure": failureResponse],
+            "schemas": .object(JSONObject(schemas.map { ($0.key, $0.value) })), "securitySchemes": securitySchemes,
+        ]
+        return [
+            "components": components,
+            "info": ["description": .string(introduction), "title": "Mneme", "version": .string(Offer.productVersion)],
+            "openapi": "3.1.0", "paths": .object(paths), "security": [["bearer": []], ["apiKey": []], [:]],
+            "servers": [["url": "/"]], "tags": .array(RouteDescription.groups.map { ["name": .string($0.key)] }),
+        ]
+    }
+
+    private static func operation(_ route: Route, _ description: RouteDescription) -> JSONValue {
+        var object = JSONObject()
+        object["operationId"] = .string(description.name)
+        object["summary"] = .string(description.summary)
+        object["x-mneme-roles"] = .strings(route.access.names)
+        object["parameters"] = .array(parameters(route, description))
+        if let body = description.body {
+            object["requestBody"] = [
+                "content": content(body, as: description.mediaTypes.body), "required": .bool(description.needsBody),
+            ]
+        }
+        var responses = JSONObject([("default", reference("responses/Failure"))])
+        for (status, shape) in description.answers {
+            var headers: JSONValue = ["X-Mneme-Applied-Index": reference("headers/AppliedIndex")]
+            if description.isVersioned, status != 202 { headers = headers.adding("ETag", reference("headers/ETag")) }
+            responses[String(status)] = [
+                "content": content(shape, as: status < 300 ? description.mediaTypes.answer : "application/json"),
+                "description": .string(meanings[status] ?? "Done"), "headers": headers,
+            ]
+        }
+        object["responses"] = .object(responses)
+        return .object(object)
+    }
+
+    private static func parameters(_ route: Route, _ description: RouteDescription) -> [JSONValue] {
+        let inPath = route.pattern.split(separator: "/").filter { $0.hasPrefix("{") }.map { segment in
+            parameter((String(segment.dropFirst().dropLast()), true, .text), in: "path")
+        }
+        var shared: [String] =
+            switch route.terms {
+            case .consistency: ["X-Consistency", "X-Max-Staleness-Ms"]
+            case .idempotency: ["Idempotency-Key"]
+            case .ignored: []
+            }
+        if !route.access.isDisjoint(with: [.read, .write, .approve, .notify]) { shared += ["X-Agent-Id", "as_agent"] }
+        return inPath + description.query.members.map { parameter($0, in: "query") }
+            + description.headers.members.map { parameter($0, in: "header") }
+            + shared.map { reference("parameters/\($0)") }
+    }
+
+    private static func parameter(
+        _ member: (name: String, isRequired: Bool, shape: Shape), in place: String
+    ) -> JSONValue {
+        var schema = member.shape.json.objectValue ?? JSONObject()
+        let note = schema["description"]
+        schema["description"] = nil
+        let parameter: JSONValue = ["in": .string(place), "name": .string(member.name), "schema": .object(schema)]
+        return parameter.adding("description", note).adding("required", member.isRequired ? .bool(true) : nil)
+    }
+
+    private static func content(_ shape: Shape, as mediaType: String) -> JSONValue {
+        [mediaType: ["schema": shape.json]]
+    }
+
+    private static func reference(_ path: String) -> JSONValue { ["$ref": .string("#/components/\(path)")] }
+
+    // MARK: What all routes share
+
+    private static let introduction = """
+        A replicated memory store for AI agents. Any node answers for the whole cluster. `/api/v1` is the API of \
+        ai-memory v0.6.3. `x-mneme-roles` names the role that a key needs for an operation. Every request may carry \
+        the W3C headers `traceparent` and `tracestate`. Answers may gain members.
+        """
+
+    private static let meanings = [
+        200: "Done", 201: "Made", 202: "Accepted, and not finished", 404: "Not found", 409: "Conflict",
+        503: "Not available",
+    ]
+
+    private static let commonHeaders: Shape = [
+        "Idempotency-Key?": .text.note("1 to 128 visible ASCII characters. A repeated request gets its first outcome."),
+        "X-Agent-Id?": .text.note("Who asks. With a key, it is the key's agent."),
+        "X-Consistency?": Shape.choice(["linearizable", "lease", "stale"]).note("The default is linearizable."),
+        "X-Max-Staleness-Ms?": .count.note("With `stale`: the answer lacks nothing that is older than this."),
+    ]
+
+    private static let position: Shape = ["as_agent?": .position]
+
+    private static let answerHeaders: JSONValue = [
+        "AppliedIndex": [
+            "description": "The log index of the write, or of the last entry that the read saw.",
+            "schema": Shape.count.json,
+        ],
+        "ETag": ["description": "The version, in quotes, for If-Match.", "schema": Shape.text.json],
+    ]
+
+    private static let failure = Shape.failureMembers.named("Failure")
+
+    private static let failureResponse: JSONValue = [
+        "content": content(failure, as: "application/json").adding("text/plain", ["schema": Shape.text.json]),
+        "description": """
+        400, 413, 415, 422: the request is wrong; one that cannot be decoded is answered in plain text. 401, 403: the \
+        key. 404: not found. 409: conflict. 429: a limit of the key. 503 with `outcome`: repeat it with the same \
+        Idempotency-Key. 503 with `committed`: it is written, but too few federated stores have it. Any other 503: \
+        nothing was written.
+        """,
+        "headers": ["Retry-After": ["description": "Seconds.", "schema": Shape.count.json]],
+    ]
+
+    private static let securitySchemes: JSONValue = [
+        "apiKey": ["in": "header", "name": "X-API-Key", "type": "apiKey"],
+        "bearer": ["scheme": "bearer", "type": "http"],
+    ]
+}

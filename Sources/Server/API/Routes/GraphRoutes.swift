@@ -1,0 +1,159 @@
+import APICodec
+/// Links, the knowledge graph, entities and contradictions.
+import HTTPServer
+import JSON
+import Operations
+
+enum GraphRoutes {
+    static let all = [
+        Route("POST", "/api/v1/links", .write, link),
+        Route("DELETE", "/api/v1/links", .write, unlink),
+        Route("GET", "/api/v1/links/{id}", .read, links),
+        Route("GET", "/api/v1/kg/timeline", .read, timeline),
+        Route("POST", "/api/v1/kg/invalidate", .write, invalidate),
+        Route("POST", "/api/v1/kg/query", .read, walk),
+        Route("POST", "/api/v1/entities", .write, registerEntity),
+        Route("GET", "/api/v1/entities/by_alias", .read, entity),
+        Route("GET", "/api/v1/contradictions", .read, contradictions),
+    ]
+    private static let relationDefault = "related_to"
+
+    private static func link(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.body()
+        let key = try fields.linkKey(relationDefault: relationDefault)
+        let (signature, body): (MemorySignature?, JSONValue) = (try .sent(fields.value("signature")), ["linked": true])
+        let result = try await call.operations.link(key, signature: signature, call.caller(fields))
+        return result.answer(201, body.adding("attested", signature.map { .string($0.signer) }))
+    }
+
+    private static func unlink(_ call: RouteCall) async throws -> APIResponse {
+        // A client may send the link as it has read it, with its time.
+        let fields = try call.understood(
+            body: ["source_id", "target_id", "relation", "created_at", "attested", "signature"], needsBody: true)
+        if fields.value("relation")?.isNull == true {
+            throw APIFailure.bad("relation is null: name one, or leave it out for all")
+        }
+        let key = try fields.linkKey(relationDefault: relationDefault)
+        let result = try await call.operations.unlink(
+            key, takesEveryRelation: fields.present("relation") == nil, call.caller(fields))
+        return result.answer(200, ["deleted": .bool(result.value > 0)])
+    }
+
+    private static func links(_ call: RouteCall) async throws -> APIResponse {
+        let found = try await call.operations.links(of: call.parameter, call.caller)
+        return try await call.answer(
+            [:], lists: ["links": ListMember(.loaded(found.value)) { $0.link($1) }], at: found.stamp)
+    }
+
+    private static func timeline(_ call: RouteCall) async throws -> APIResponse {
+        let (query, source) = (call.query, try call.query.requiredText("source_id"))
+        let events = try await call.operations.timeline(
+            of: source, since: query.time("since"), until: query.time("until", isEnd: true),
+            limit: query.unsigned("limit"), call.caller)
+        return try await call.answer(
+            ["count": .count(events.value.count), "source_id": .string(source)],
+            lists: ["events": ListMember(events.value) { $0.eventJSON }], at: events.stamp)
+    }
+
+    private static func invalidate(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.body()
+        if try call.isDryRun(fields) { throw APIFailure.bad("this request has no dry_run, so nothing was done") }
+        let key = try fields.linkKey()
+        let result = try await call.operations.invalidate(
+            key, until: fields.time("valid_until", isEnd: true), call.caller(fields))
+        let body = json(key).adding("found", .bool(result.value != nil))
+        guard let (end, previous) = result.value else { return result.answer(404, body) }
+        return result.answer(
+            200, body.adding("previous_valid_until", .nullable(previous)).adding("valid_until", .string(end)))
+    }
+
+    private static func walk(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.body()
+        var query = try GraphQuery(
+            sourceID: fields.requiredText("source_id"), depthMax: fields.optionalUnsigned("max_depth") ?? 1)
+        query.limit = try fields.optionalUnsigned("limit") ?? MemoryOperations.graphLimitDefault
+        query.allowedAgents = try fields.optionalTexts("allowed_agents")
+        query.validAt = try fields.time("valid_at")
+        let steps = try await call.operations.walk(query, call.caller(fields))
+        return try await call.answer(
+            [
+                "count": .count(steps.value.count), "max_depth": .count(query.depthMax),
+                "source_id": .string(query.sourceID),
+            ],
+            lists: [
+                "memories": ListMember(steps.value) { $0.stepJSON },
+                "paths": ListMember(steps.value) { .string($0.pathText) },
+            ], at: steps.stamp)
+    }
+
+    private static func registerEntity(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.body()
+        let (name, namespace) = try (fields.requiredText("canonical_name"), fields.requiredText("namespace"))
+        let result = try await call.operations.registerEntity(
+            name: name, namespace: namespace, aliases: fields.texts("aliases"),
+            metadata: fields.value("metadata")?.objectValue ?? JSONObject(),
+            call.caller(fields).claiming(fields.optionalText("agent_id")))
+        let (id, isNew, aliases) = result.value
+        return result.answer(
+            isNew ? 201 : 200,
+            [
+                "aliases": .strings(aliases), "canonical_name": .string(name), "created": .bool(isNew),
+                "entity_id": .string(id), "namespace": .string(namespace),
+            ])
+    }
+
+    private static func entity(_ call: RouteCall) async throws -> APIResponse {
+        let found = try await call.operations.entities(
+            alias: call.query.requiredText("alias"), namespace: call.query.text("namespace"), call.caller)
+        return found.answer(200, found.value.json)
+    }
+
+    private static func contradictions(_ call: RouteCall) async throws -> APIResponse {
+        let found = try await call.operations.contradictions(
+            topic: call.query.text("topic"), namespace: call.query.text("namespace"),
+            limit: call.query.unsigned("limit"), call.caller)
+        let pairs = ListMember(.loaded(found.value.pairs)) {
+            $0.value(json($1.key).adding("synthesized", .bool($1.isSynthesized)))
+        }
+        let isCut = found.value.memories.continuation != nil || found.value.pairs.count >= MemoryOperations.pairsMax
+        return try await call.answer(
+            isCut ? ["truncated": true] : [:],
+            lists: ["links": pairs, "memories": ListMember(found.value.memories.rows)], at: found.stamp)
+    }
+
+    private static func json(_ key: LinkKey) -> JSONValue {
+        ["relation": .string(key.relation), "source_id": .string(key.sourceID), "target_id": .string(key.targetID)]
+    }
+}
+
+extension BodyFields {
+    /// - Parameter relationDefault: nil requires the relation.
+    func linkKey(relationDefault: String? = nil) throws -> LinkKey {
+        try LinkKey(
+            sourceID: requiredText("source_id"), targetID: requiredText("target_id"),
+            relation: relationDefault.map { try text("relation", default: $0) } ?? requiredText("relation"))
+    }
+}
+
+extension JSONWriter {
+    mutating func link(_ link: Link) {
+        beginObject()
+        if let signature = link.signature {
+            key("attested")
+            string(signature.signer)
+        }
+        key("created_at")
+        string(link.createdAt)
+        key("relation")
+        string(link.relation)
+        if let signature = link.signature {
+            key("signature")
+            value(signature.json)
+        }
+        key("source_id")
+        string(link.sourceID)
+        key("target_id")
+        string(link.targetID)
+        endObject()
+    }
+}

@@ -1,0 +1,51 @@
+/// Health, capabilities, statistics and metrics, as v0.6.3 shows them.
+import APICodec
+import HTTPServer
+import JSON
+import Operations
+
+enum InfoRoutes {
+    static let all = [
+        Route("GET", "/api/v1/health", .open, health),
+        Route("GET", "/metrics", .monitor, metrics),
+        Route("GET", "/api/v1/metrics", .monitor, metrics),
+        Route("GET", "/api/v1/capabilities", .open, capabilities),
+        Route("GET", "/api/v1/stats", .read, stats),
+    ]
+
+    private static func health(_ call: RouteCall) async throws -> APIResponse {
+        let isHealthy = await call.operations.isHealthy(call.caller)
+        return APIResponse(
+            isHealthy ? 200 : 503,
+            [
+                "embedder_ready": .bool(call.operations.vectorModel != nil),
+                "federation_enabled": .bool(call.operations.peers != nil),
+                "service": "ai-memory", "status": isHealthy ? "ok" : "error",
+                "version": .string(Capabilities.compatibleVersion),
+            ])
+    }
+
+    /// The families are sorted by name: the compatible ones, then this server's own.
+    private static func metrics(_ call: RouteCall) async throws -> APIResponse {
+        var text = PrometheusText()
+        CompatibleMetrics.write(memories: await call.operations.memoryCount(call.caller), to: &text)
+        return await NodeRoutes.metrics(after: text, call)
+    }
+
+    private static func capabilities(_ call: RouteCall) async throws -> APIResponse {
+        .json(200, await Capabilities.json(call.operations, call.caller).encoded())
+    }
+
+    private static func stats(_ call: RouteCall) async throws -> APIResponse {
+        let found = try await call.operations.stats(call.caller)
+        let stats = found.value
+        let fields: JSONValue = [
+            "by_tier": .array(stats.byTier.map { ["count": .count($0.count), "tier": .string($0.tier.name)] }),
+            "db_size_bytes": .integer(Int64(clamping: stats.databaseSizeBytes)),
+            "expiring_soon": .count(stats.expiringSoon),
+            "links_count": .count(stats.linksCount), "total": .count(stats.total),
+        ]
+        return try await call.answer(
+            fields, lists: ["by_namespace": ListMember(stats.byNamespace) { $0.json }], at: found.stamp)
+    }
+}

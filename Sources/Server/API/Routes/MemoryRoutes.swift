@@ -1,0 +1,168 @@
+import APICodec
+/// The routes under `/memories`.
+import HTTPServer
+import JSON
+import Operations
+
+enum MemoryRoutes {
+    static let all = [
+        Route("GET", "/api/v1/memories", .read, list),
+        Route("POST", "/api/v1/memories", .write, create),
+        Route("POST", "/api/v1/memories/bulk", .write, createMany),
+        Route("GET", "/api/v1/memories/{id}", .read, show),
+        Route("PUT", "/api/v1/memories/{id}", .write, update),
+        Route("DELETE", "/api/v1/memories/{id}", .write, delete),
+        Route("POST", "/api/v1/memories/{id}/promote", .write, promote),
+    ]
+    static let pageDefault = 20
+
+    private static func list(_ call: RouteCall) async throws -> APIResponse {
+        let (query, cursor) = (call.query, try PageCursor.read(call.query))
+        let list = try ListQuery(
+            namespace: query.text("namespace"), tier: query.tier("tier"), limit: query.unsigned("limit") ?? pageDefault,
+            offset: query.unsigned("offset") ?? 0, minPriority: query.integer("min_priority"),
+            since: query.time("since"),
+            until: query.time("until", isEnd: true), tag: query.text("tags"), agentID: query.text("agent_id"),
+            after: cursor??.memoryPosition())
+        let page = try await call.operations.list(list, call.caller)
+        return try await call.answer(
+            page.value.fields(hasCursor: cursor != nil, PageCursor.init),
+            lists: ["memories": ListMember(page.value.rows)], at: page.stamp)
+    }
+
+    private static func create(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.body()
+        let (input, agentID) = try creation(fields)
+        let result = try await call.operations.store(input, call.caller(fields).claiming(agentID))
+        switch result.value {
+        case .waitsForApproval(let pendingID, _):
+            return result.answer(202, waiting(.store, pendingID, nil).adding("namespace", .string(input.namespace)))
+        case .done(let stored):
+            if stored.similarIDs == nil { call.counters.countSimilarTitlesFailure() }
+            return APIResponse(201, json: json(stored, input), at: result.stamp).tagged(version: stored.version)
+        }
+    }
+
+    private static func createMany(_ call: RouteCall) async throws -> APIResponse {
+        let sent = try JSONBody.json(call.request)
+        // One SDK wraps the array.
+        let body = sent["memories"] ?? sent
+        guard let elements = body.arrayValue else {
+            throw APIFailure.shape(BodyFields.mismatch(body, expected: "a sequence"))
+        }
+        let inputs = try elements.enumerated().map { try creation(BodyFields($1, place: "[\($0)]")).input }
+        let result = try await call.operations.storeAll(inputs, call.caller)
+        return result.answer(200, ["created": .count(result.value.created), "errors": .strings(result.value.errors)])
+    }
+
+    private static func show(_ call: RouteCall) async throws -> APIResponse {
+        let found = try await call.operations.memory(id: call.parameter, call.caller)
+        let (memory, links) = found.value
+        // The memory's own fields stand beside `memory` and `links`, where SDKs of v0.6.3 look for them.
+        return try await call.answer(weightBytes: 2 * memory.weightBytes + links.weightBytes, at: found.stamp) {
+            writer in
+            writer.memory(memory) { writer in
+                writer.key("links")
+                writer.beginArray()
+                for link in links { writer.link(link) }
+                writer.endArray()
+                writer.key("memory")
+                writer.memory(memory)
+            }
+        }.tagged(version: memory.version)
+    }
+
+    private static func update(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.body()
+        var input = UpdateInput()
+        input.title = try fields.optionalText("title")
+        input.content = try fields.optionalText("content")
+        input.tier = try fields.optionalTier("tier")
+        input.namespace = try fields.optionalText("namespace")
+        input.tags = try fields.optionalTexts("tags")
+        input.priority = try fields.optionalInteger32("priority")
+        input.confidence = try fields.optionalDouble("confidence")
+        input.expiresAt = try fields.storedTime("expires_at")
+        input.signature = try MemorySignature.sent(fields.value("signature"))
+        input.metadata = fields.present("metadata")
+        let version = try VersionCondition.ifMatch(call.request.headers).expectedVersion
+        let result = try await call.operations.update(
+            id: call.parameter, input, expectedVersion: version, call.claimant(fields))
+        return APIResponse(200, json: result.value.json, at: result.stamp).tagged(version: result.value.version)
+    }
+
+    private static func delete(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.understood(query: ["agent_id"], body: ["agent_id"])
+        let version = try VersionCondition.ifMatch(call.request.headers).expectedVersion
+        let result = try await call.operations.delete(id: call.parameter, expectedVersion: version, call.caller(fields))
+        switch result.value {
+        case .done: return result.answer(200, ["deleted": true])
+        case .waitsForApproval(let pendingID, let id): return result.answer(202, waiting(.delete, pendingID, id))
+        }
+    }
+
+    private static func promote(_ call: RouteCall) async throws -> APIResponse {
+        let result = try await call.operations.promote(id: call.parameter, call.caller)
+        switch result.value {
+        case .done(let id): return result.answer(200, ["id": .string(id), "promoted": true, "tier": "long"])
+        case .waitsForApproval(let pendingID, let id): return result.answer(202, waiting(.promote, pendingID, id))
+        }
+    }
+
+    private static func creation(_ fields: BodyFields) throws -> (input: CreateInput, agentID: String?) {
+        var input = CreateInput()
+        input.tier = try fields.tier("tier", default: input.tier)
+        input.namespace = try fields.text("namespace", default: input.namespace)
+        input.title = try fields.requiredText("title")
+        input.content = try fields.requiredText("content")
+        input.tags = try fields.texts("tags")
+        input.priority = try fields.integer32("priority", default: input.priority)
+        input.confidence = try fields.double("confidence", default: input.confidence)
+        input.source = try fields.text("source", default: input.source)
+        input.expiresAt = try fields.storedTime("expires_at")
+        input.ttlSeconds = try fields.optionalInteger64("ttl_secs")
+        input.metadata = fields.present("metadata") ?? input.metadata
+        let agentID = try fields.optionalText("agent_id")
+        input.scope = try fields.optionalText("scope")
+        input.signature = try MemorySignature.sent(fields.value("signature"))
+        return (input, agentID)
+    }
+
+    /// This is on the path of every store, so it builds no tree.
+    private static func json(_ stored: StoredMemory, _ input: CreateInput) -> [UInt8] {
+        var writer = JSONWriter(capacity: input.title.utf8.count + 256)
+        writer.beginObject()
+        writer.key("agent_id")
+        writer.string(stored.agentID)
+        if let signature = input.signature {
+            writer.key("attested")
+            writer.string(signature.signer)
+        }
+        writer.key("id")
+        writer.string(stored.id)
+        writer.key("namespace")
+        writer.string(input.namespace)
+        if let similar = stored.similarIDs, !similar.isEmpty {
+            writer.key("potential_contradictions")
+            writer.value(.strings(similar))
+        }
+        if let quorum = stored.quorum {
+            writer.key("quorum_acks")
+            writer.integer(quorum.got)
+        }
+        writer.key("tier")
+        writer.string(input.tier.name)
+        writer.key("title")
+        writer.string(input.title)
+        writer.endObject()
+        return writer.bytes
+    }
+
+    private static func waiting(_ action: ActionKind, _ pendingID: String, _ memoryID: String?) -> JSONValue {
+        let body: JSONValue = [
+            "action": .string(action.name), "pending_id": .string(pendingID), "reason": "governance requires approval",
+            "status": "pending",
+        ]
+        return body.adding("memory_id", memoryID.map { .string($0) })
+    }
+}

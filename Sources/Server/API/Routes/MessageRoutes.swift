@@ -1,0 +1,119 @@
+import APICodec
+/// Messages, subscriptions and the start of a session, in the forms of v0.6.3's server and of its SDKs.
+import HTTPServer
+import JSON
+import Operations
+
+enum MessageRoutes {
+    static let all = [
+        Route("POST", "/api/v1/notify", .notify, notify, terms: .idempotency),
+        Route("GET", "/api/v1/inbox", .read, inbox),
+        Route("POST", "/api/v1/subscriptions", .write, subscribe),
+        Route("DELETE", "/api/v1/subscriptions", .write, unsubscribe),
+        Route("GET", "/api/v1/subscriptions", .read, subscriptions),
+        Route("POST", "/api/v1/session/start", .read, startSession),
+    ]
+    /// The SDKs of v0.6.3 call this although their server did not have it.
+    static let ofSDKs = [Route("DELETE", "/api/v1/subscriptions/{id}", .write, unsubscribe)]
+
+    private static func notify(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.body()
+        let target = try fields.requiredText("target_agent_id", or: "to")
+        let title = try fields.requiredText("title", or: "subject")
+        let payload =
+            try fields.optionalText("payload") ?? fields.optionalText("content") ?? fields.optionalText("body")
+        let priority = try fields.optionalInteger64("priority") ?? 5
+        let (tierName, caller) = try (fields.text("tier", default: Tier.mid.name), claimant(fields, call))
+        // v0.6.3 looks at the target first.
+        if let problem = Validation.agentID(target) { throw APIFailure.bad(problem) }
+        guard let payload else { throw APIFailure.bad("payload or content is required") }
+        guard let tier = Tier(name: tierName) else {
+            throw APIFailure.bad("invalid tier: \(Validation.shortened(tierName))")
+        }
+        let result = try await call.operations.notify(
+            target, title: title, payload: payload, priority: Int(priority), tier: tier, caller)
+        let sent = result.value
+        return result.answer(
+            201,
+            [
+                "delivered_at": .string(sent.deliveredAt), "from": .string(sent.sender), "id": .string(sent.id),
+                "namespace": .string(sent.namespace), "tier": .string(tier.name), "to": .string(target),
+            ])
+    }
+
+    private static func inbox(_ call: RouteCall) async throws -> APIResponse {
+        let caller = try call.caller.claiming(call.query.text("agent_id"))
+        let isUnreadOnly = try call.query.bool("unread_only") ?? false
+        let found = try await call.operations.inbox(
+            isUnreadOnly: isUnreadOnly, limit: call.query.unsigned("limit"), caller)
+        let (owner, namespace, page) = found.value
+        return try await call.answer(
+            [
+                "agent_id": .string(owner), "count": .count(page.count), "namespace": .string(namespace),
+                "unread_only": .bool(isUnreadOnly),
+            ],
+            lists: ["messages": ListMember(page.rows) { $0.value($1.messageJSON) }], at: found.stamp)
+    }
+
+    private static func startSession(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.body()
+        let (namespace, limit) = try (fields.optionalText("namespace"), fields.optionalUnsigned("limit"))
+        let agent = try fields.optionalText("agent_id")
+        let result = try await call.operations.startSession(
+            namespace: namespace, limit: limit, call.caller(fields).claiming(agent))
+        let start = result.value
+        var body: JSONValue = [
+            "count": .count(start.memories.count), "mode": "session_start", "session_id": .string(start.id),
+        ]
+        var lists = ["memories": ListMember(.loaded(start.memories)) { $0.memory($1, score: 0) }]
+        if start.standards.count == 1 { body = body.adding("standard", .object(start.standards[0].jsonObject)) }
+        if start.standards.count > 1 { lists["standards"] = ListMember(.loaded(start.standards)) }
+        return try await call.answer(body.adding("agent_id", agent.map { .string($0) }), lists: lists, at: result.stamp)
+    }
+
+    private static func subscribe(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.body()
+        var input = SubscriptionInput()
+        input.url = try fields.optionalText("url") ?? fields.optionalText("callback_url")
+        input.namespace = try fields.optionalText("namespace")
+        input.secret = try fields.optionalText("secret")
+        input.namespaceFilter = try fields.optionalText("namespace_filter")
+        input.agentFilter = try fields.optionalText("agent_filter")
+        // An array is what SDKs send; only they get one back.
+        let isArray = fields.value("events")?.arrayValue != nil
+        let names = isArray ? try fields.texts("events") : [try fields.text("events", default: input.events)]
+        if !names.isEmpty { input.events = names.joined(separator: ",") }
+        let result = try await call.operations.subscribe(input, claimant(fields, call))
+        let made = result.value
+        let kept = Validation.eventNames(input.events)
+        let events: JSONValue =
+            isArray ? .strings(kept) : .string(kept.joined(separator: ","))
+        let body: JSONValue = [
+            "agent_filter": .nullable(made.agentFilter), "agent_id": .string(made.agentFilter ?? made.createdBy),
+            "created_by": .string(made.createdBy), "events": events, "id": .string(made.id),
+            "namespace_filter": .nullable(made.namespaceFilter), "url": .string(made.url),
+        ]
+        return result.answer(201, body.adding("namespace", made.namespaceFilter.map { .string($0) }))
+    }
+
+    private static func unsubscribe(_ call: RouteCall) async throws -> APIResponse {
+        _ = try call.understood(query: ["id", "namespace", "agent_id"])
+        let id = call.parameter.isEmpty ? try call.query.text("id") : call.parameter
+        let result = try await call.operations.unsubscribe(
+            id: id, namespace: call.query.text("namespace"), call.caller.claiming(call.query.text("agent_id")))
+        return result.answer(200, ["id": .string(result.value ?? id ?? ""), "removed": .bool(result.value != nil)])
+    }
+
+    private static func subscriptions(_ call: RouteCall) async throws -> APIResponse {
+        let found = try await call.operations.subscriptions(owner: call.query.text("agent_id"), call.caller)
+        return try await call.answer(
+            ["count": .count(found.value.count)], lists: ["subscriptions": ListMember(found.value) { $0.json }],
+            at: found.stamp)
+    }
+
+    /// The caller with the claim of the body, or else that of the query.
+    private static func claimant(_ fields: BodyFields, _ call: RouteCall) throws -> Caller {
+        let claimed = try fields.text("agent_id", default: "")
+        return call.caller.claiming(claimed.isEmpty ? try call.query.text("agent_id") : claimed)
+    }
+}

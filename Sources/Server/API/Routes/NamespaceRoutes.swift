@@ -1,0 +1,101 @@
+import APICodec
+/// Namespaces and their standards. A standard's namespace stands in the path, or else in the query or body.
+import HTTPServer
+import JSON
+import Operations
+
+enum NamespaceRoutes {
+    static let all = [
+        Route("GET", "/api/v1/namespaces", .read, list),
+        Route("POST", "/api/v1/namespaces", .write, setStandard),
+        Route("DELETE", "/api/v1/namespaces", .write, clearStandard),
+        Route("POST", "/api/v1/namespaces/{ns}/standard", .write, setStandard),
+        Route("GET", "/api/v1/namespaces/{ns}/standard", .read, showStandard),
+        Route("DELETE", "/api/v1/namespaces/{ns}/standard", .write, clearStandard),
+        Route("GET", "/api/v1/taxonomy", .read, taxonomy),
+    ]
+
+    private static func list(_ call: RouteCall) async throws -> APIResponse {
+        let (namespace, inherits) = try (call.query.text("namespace"), call.query.bool("inherit"))
+        if let namespace { return try await standard(of: namespace, inherits: inherits, call) }
+        let counts = try await call.operations.namespaces(call.caller)
+        return try await call.answer([:], lists: ["namespaces": ListMember(counts.value) { $0.json }], at: counts.stamp)
+    }
+
+    private static func showStandard(_ call: RouteCall) async throws -> APIResponse {
+        try await standard(of: WrittenText.trimmed(call.parameter), inherits: call.query.bool("inherit"), call)
+    }
+
+    private static func standard(of namespace: String, inherits: Bool?, _ call: RouteCall) async throws -> APIResponse {
+        guard inherits == true else {
+            let found = try await call.operations.standard(of: namespace, call.caller)
+            return found.answer(200, found.value?.json ?? ["namespace": .string(namespace), "standard_id": .null])
+        }
+        let found = try await call.operations.inheritedStandards(of: namespace, call.caller)
+        let (chain, standards) = found.value
+        return found.answer(
+            200,
+            [
+                "chain": .strings(chain), "count": .count(standards.count), "namespace": .string(namespace),
+                "standards": .array(standards.map(\.json)),
+            ])
+    }
+
+    private static func setStandard(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.body()
+        let input = try StandardInput(fields)
+        guard let namespace = call.parameter.isEmpty ? input.namespace : WrittenText.trimmed(call.parameter) else {
+            throw APIFailure.bad("namespace is required")
+        }
+        let result = try await call.operations.setStandard(
+            of: namespace, memoryID: input.id, parent: input.parent, governance: input.governance, call.claimant(fields)
+        )
+        let body: JSONValue = ["namespace": .string(namespace), "set": true, "standard_id": .string(result.value)]
+        return result.answer(
+            201, body.adding("parent", input.parent.map { .string($0) }).adding("governance", input.governance))
+    }
+
+    private static func clearStandard(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.understood(query: ["namespace", "agent_id"])
+        guard let namespace = call.parameter.isEmpty ? try call.query.text("namespace") : call.parameter else {
+            throw APIFailure.bad("namespace is required")
+        }
+        let result = try await call.operations.clearStandard(of: namespace, call.claimant(fields))
+        return result.answer(200, ["cleared": .bool(result.value), "namespace": .string(namespace)])
+    }
+
+    private static func taxonomy(_ call: RouteCall) async throws -> APIResponse {
+        let found = try await call.operations.taxonomy(
+            prefix: call.query.text("prefix"), depth: call.query.unsigned("depth"), limit: call.query.unsigned("limit"),
+            call.caller)
+        let tree = found.value
+        func nodes(_ node: NamespaceNode) -> Int { node.children.reduce(1) { $0 + nodes($1) } }
+        return try await call.answer(weightBytes: 128 * nodes(tree.root), at: found.stamp) {
+            $0.value([
+                "total_count": .count(tree.totalCount), "tree": tree.root.json, "truncated": .bool(tree.isTruncated),
+            ])
+        }
+    }
+}
+
+/// The body of a standard, at the top level or nested under `standard`; inner values win.
+private struct StandardInput {
+    var namespace: String?
+    var id: String?
+    var parent: String?
+    var governance: JSONValue?
+
+    init(_ outer: BodyFields) throws(APIFailure) {
+        var inner: BodyFields?
+        if let nested = outer.value("standard"), !nested.isNull { inner = try BodyFields(nested, place: "standard") }
+        func text(_ key: String) throws(APIFailure) -> String? {
+            if let found = try inner?.optionalText(key) { return found }
+            return try outer.optionalText(key)
+        }
+        namespace = try text("namespace")
+        id = try text("id")
+        parent = try text("parent")
+        let value = inner?.value("governance") ?? outer.value("governance")
+        governance = value == .some(.null) ? nil : value
+    }
+}

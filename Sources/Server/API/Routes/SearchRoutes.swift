@@ -1,0 +1,124 @@
+import APICodec
+/// Search, recall in its two forms, and the check for duplicates.
+import HTTPServer
+import JSON
+import Operations
+
+enum SearchRoutes {
+    static let all = [
+        Route("GET", "/api/v1/search", .read, search),
+        Route("GET", "/api/v1/recall", .read, recallByQuery),
+        Route("POST", "/api/v1/recall", .read, recallByBody),
+        Route("POST", "/api/v1/check_duplicate", .read, checkDuplicate),
+    ]
+
+    private static func search(_ call: RouteCall) async throws -> APIResponse {
+        let query = call.query
+        let search = try SearchQuery(
+            text: query.requiredText("q"), namespace: query.text("namespace"), tier: query.tier("tier"),
+            limit: query.unsigned("limit") ?? MemoryRoutes.pageDefault, minPriority: query.integer("min_priority"),
+            since: query.time("since"), until: query.time("until", isEnd: true), tag: query.text("tags"),
+            agentID: query.text("agent_id"), asAgent: query.text("as_agent"))
+        let page = try await call.operations.search(search, call.caller)
+        let rows = ListMember(page.value.rows)
+        // An SDK of v0.6.3 looks for the rows under `memories`.
+        return try await call.answer(
+            ["count": .count(page.value.count), "query": .string(search.text)],
+            lists: ["memories": rows, "results": rows], at: page.stamp)
+    }
+
+    private static func recallByQuery(_ call: RouteCall) async throws -> APIResponse {
+        let query = call.query
+        // In this form an absent context is the same as a blank one.
+        var asked = try RecallQuery(context: query.text("context") ?? "", namespace: query.text("namespace"))
+        asked.limit = try query.unsigned("limit") ?? asked.limit
+        asked.tags = try query.text("tags").map { [$0] } ?? []
+        asked.since = try query.time("since")
+        asked.until = try query.time("until", isEnd: true)
+        asked.asAgent = try query.text("as_agent")
+        asked.budgetTokens = try query.unsigned("budget_tokens")
+        asked.ranking = try query.text("ranking").map(ranking) ?? asked.ranking
+        asked.tier = try query.tier("tier")
+        asked.wantsPassages = try query.bool("snippet") ?? false
+        if try query.bool("subtree") == true { asked.reach = .subtree }
+        return try await recall(
+            asked, explains: query.bool("explain"), touches: query.bool("touch"), reranks: query.bool("rerank"), call)
+    }
+
+    private static func recallByBody(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.body()
+        var asked = try RecallQuery(
+            context: fields.requiredText("context"), namespace: fields.optionalText("namespace"))
+        asked.limit = try fields.optionalUnsigned("limit") ?? asked.limit
+        if case .array = fields.value("tags") {
+            asked.tags = try fields.texts("tags")
+        } else {
+            asked.tags = try fields.optionalText("tags").map { [$0] } ?? []
+        }
+        asked.since = try fields.time("since")
+        asked.until = try fields.time("until", isEnd: true)
+        asked.asAgent = try fields.optionalText("as_agent")
+        asked.budgetTokens = try fields.optionalUnsigned("budget_tokens")
+        asked.ranking = try fields.optionalText("ranking").map(ranking) ?? asked.ranking
+        asked.tier = try fields.optionalTier("tier")
+        asked.wantsPassages = try fields.optionalBool("snippet") ?? false
+        if try fields.optionalBool("subtree") == true { asked.reach = .subtree }
+        return try await recall(
+            asked, explains: fields.optionalBool("explain"), touches: fields.optionalBool("touch"),
+            reranks: fields.optionalBool("rerank"), call)
+    }
+
+    private static func ranking(_ text: String) throws -> RecallQuery.Ranking {
+        guard let ranking = RecallQuery.Ranking(rawValue: text) else {
+            let known = RecallQuery.Ranking.allCases.map(\.rawValue).joined(separator: ", ")
+            throw APIFailure.bad("ranking must be one of \(known)")
+        }
+        return ranking
+    }
+
+    private static func recall(
+        _ asked: RecallQuery, explains: Bool?, touches: Bool?, reranks: Bool?, _ call: RouteCall
+    ) async throws -> APIResponse {
+        let found = try await call.operations.recall(asked, touches: touches ?? true, reranks: reranks, call.caller)
+        let hits = found.value.hits
+        var fields: JSONValue = [
+            "count": .count(hits.count), "mode": found.value.mode,
+            "tokens_used": .count(found.value.tokensUsed),
+        ]
+        if explains == true { fields = fields.adding("reranked", found.value.readCount.map { .count($0) }) }
+        let rows = ListMember.loaded(weightBytes: hits.reduce(0) { $0 + $1.memory.weightBytes }) { writer in
+            for hit in hits {
+                writer.memory(
+                    hit.memory, score: hit.score, explain: explains == true ? found.value.explanation(of: hit) : nil,
+                    snippet: asked.wantsPassages ? hit.snippet : nil)
+            }
+        }
+        return try await call.answer(
+            fields.adding("budget_tokens", asked.budgetTokens.map { .count($0) }), lists: ["memories": rows],
+            at: found.stamp)
+    }
+
+    private static func checkDuplicate(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try call.body()
+        let result = try await call.operations.checkDuplicate(
+            title: fields.requiredText("title"), content: fields.requiredText("content"),
+            namespace: fields.optionalText("namespace"), threshold: fields.optionalDouble("threshold"),
+            call.caller(fields))
+        let check = result.value
+        let nearest = check.nearest.map { found -> JSONValue in
+            let similarity = (Float(found.cosine) * 1_000).rounded() / 1_000
+            return [
+                "id": .string(found.memory.id), "namespace": .string(found.memory.namespace),
+                "similarity": .double(Double(similarity)), "title": .string(found.memory.title),
+            ]
+        }
+        return result.answer(
+            200,
+            [
+                "candidates_scanned": .count(check.nearest?.compared ?? 0), "is_duplicate": .bool(check.isDuplicate),
+                "nearest": nearest ?? .null,
+                "suggested_merge": .nullable(check.isDuplicate ? check.nearest?.memory.id : nil),
+                "threshold": .double(Double(check.threshold)),
+            ])
+    }
+}

@@ -1,0 +1,100 @@
+import APICodec
+/// How nodes of v0.6.3 tell this one of their changes, and ask for its own.
+import HTTPServer
+import JSON
+import Operations
+
+enum SyncRoutes {
+    static let all = [
+        // A peer's `Idempotency-Key` names the memory, in any script, and comes again with each change of it.
+        Route("POST", "/api/v1/sync/push", .sync, push, terms: .ignored),
+        Route("GET", "/api/v1/sync/since", .sync, since, terms: .consistency),
+    ]
+
+    private static func push(_ call: RouteCall) async throws -> APIResponse {
+        let push = try decode(call.body())
+        let result = try await call.operations.take(push, call.caller)
+        let report = result.value.report.json(receiver: result.value.receiver, isDryRun: push.isDryRun)
+        return result.answer(200, report.adding("store_id", push.storeID == nil ? nil : storeID(call)))
+    }
+
+    /// Only other Mneme stores are shown the id, so that responses to v0.6.3 keep their exact fields.
+    private static func storeID(_ call: RouteCall) -> JSONValue? {
+        call.operations.peers?.storeID().map { .string($0) }
+    }
+
+    private static func since(_ call: RouteCall) async throws -> APIResponse {
+        let (asked, limit, _) = try (call.query.text("since"), call.query.unsigned("limit"), call.query.text("peer"))
+        let since = asked.flatMap { WrittenTime($0, hasFormBlanks: true)?.text }
+        if since == nil, asked?.isEmpty == false {
+            throw APIFailure.bad("invalid `since` parameter — expected RFC 3339 timestamp")
+        }
+        let afterID = try call.query.text("after_id")
+        let found = try await call.operations.changedMemories(since: since, afterID: afterID, limit: limit, call.caller)
+        let memories = found.value.memories
+        let fields: JSONValue = [
+            "count": .count(memories.count), "earliest_updated_at": .nullable(memories.first?.updatedAt),
+            "latest_updated_at": .nullable(memories.last?.updatedAt), "limit": .count(found.value.limit),
+            "updated_since": .nullable(asked),
+        ]
+        let revivals = found.value.revivals
+        return try await call.answer(
+            fields.adding("after_id", afterID.map { .string(memories.last?.id ?? $0) })
+                .adding("revival_times", revivals.isEmpty ? nil : revivals.json)
+                .adding("store_id", afterID == nil ? nil : storeID(call)),
+            lists: ["memories": ListMember(.loaded(memories)) { $0.memory($1.forPeers) }], at: found.stamp)
+    }
+
+    /// A field of the wrong type refuses the whole body; an item with an invalid value is only skipped, later.
+    private static func decode(_ fields: BodyFields) throws -> PeerPush {
+        func items(_ name: String, isRequired: Bool = false) throws -> [BodyFields] {
+            try fields.elements(name, isRequired: isRequired).enumerated().map {
+                try BodyFields($1, place: "\(name)[\($0)]")
+            }
+        }
+        var push = PeerPush(sender: try fields.requiredText("sender_agent_id"))
+        push.isDryRun = try fields.optionalBool("dry_run") ?? false
+        push.memories = try items("memories", isRequired: true).map { try MemoryFields.memory($0) }
+        push.deletions = try fields.texts("deletions")
+        push.archives = try fields.texts("archives")
+        push.restores = try fields.texts("restores")
+        push.clears = try fields.texts("namespace_meta_clears")
+        push.links = try items("links").map { link in
+            _ = try link.requiredText("created_at")
+            return try link.linkKey()
+        }
+        for pending in try items("pendings") { try PendingFields.check(pending) }
+        push.pendings = try fields.elements("pendings", isRequired: false).map(PendingFields.pending)
+        push.decisions = try items("pending_decisions").map { decision in
+            guard let isApproval = try decision.optionalBool("approved") else { throw decision.missing("approved") }
+            return try (decision.requiredText("id"), isApproval, decision.requiredText("decider"))
+        }
+        push.standards = try items("namespace_meta").map { standard in
+            _ = try standard.optionalText("updated_at")
+            return try standard.standard(updatedAt: "")
+        }
+        push.unlinks = try items("link_removals").map { try $0.linkKey() }
+        push.ends = try items("link_ends").map {
+            try InvalidateCommand(key: $0.linkKey(), validUntil: $0.requiredStoredTime("valid_until"))
+        }
+        push.aliases = try items("entity_aliases").map { try $0.alias() }
+        push.storeID = try fields.optionalText("sender_store_id")
+        push.removalTimes = try fields.presenceTimes("removal_times")
+        push.revivalTimes = try fields.presenceTimes("revival_times")
+        return push
+    }
+}
+
+extension PushReport {
+    func json(receiver: String, isDryRun: Bool) -> JSONValue {
+        let entries = JSONObject(clock.map { ($0.sender, .string($0.seen)) })
+        return [
+            "applied": .count(applied), "deleted": .count(deleted), "archived": .count(archived),
+            "restored": .count(restored), "links_applied": .count(links), "pendings_applied": .count(pendings),
+            "pending_decisions_applied": .count(decisions), "namespace_meta_applied": .count(standards),
+            "namespace_meta_cleared": .count(clears), "noop": .count(noop), "skipped": .count(skipped),
+            "dry_run": .bool(isDryRun), "receiver_agent_id": .string(receiver),
+            "receiver_clock": ["entries": .object(entries)],
+        ]
+    }
+}

@@ -1,0 +1,193 @@
+import APICodec
+/// Export and import.
+import HTTPServer
+import JSON
+import Operations
+
+enum TransferRoutes {
+    static let all = [
+        Route("GET", "/api/v1/export", .read, export),
+        Route("POST", "/api/v1/import", .write, importExported),
+    ]
+    /// `mneme import` sends the rows of a v0.6.3 database here, with everything that its JSON form leaves out.
+    static let ofDatabases = [Route("POST", "/cluster/v1/import", .write, importDatabase)]
+
+    private static func export(_ call: RouteCall) async throws -> APIResponse {
+        let found = try await call.operations.export(call.caller)
+        let export = found.value
+        var lists = export.lists.mapValues { rows in ListMember(rows) { $0.raw($1.text) } }
+        lists["memories"] = ListMember(export.memories)
+        let fields: JSONValue = [
+            "count": .count(export.count), "exported_at": .string(export.at),
+            "format_version": .count(Export.formatVersion),
+        ]
+        return try await call.answer(fields, lists: lists, at: found.stamp)
+    }
+
+    private static func importExported(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try body(call)
+        let memories = try fields.elements("memories", isRequired: true)
+        let links = try fields.elements("links", isRequired: false)
+        if memories.count > ImportBatch.memoriesMax {
+            throw APIFailure.bad("import limited to \(ImportBatch.memoriesMax) memories")
+        }
+        if links.count > ImportBatch.linksMax {
+            throw APIFailure.bad("import limited to \(ImportBatch.linksMax) links")
+        }
+        var batch = ImportBatch(allowsAnySource: fields.present("format_version") != nil)
+        for (place, element) in memories.enumerated() {
+            let row = try BodyFields(ImportedFields.plain(element), place: "memories[\(place)]")
+            batch.add(try MemoryFields.memory(row, fillsIn: true))
+        }
+        for (place, element) in links.enumerated() {
+            let row = try BodyFields(element, place: "links[\(place)]")
+            _ = try row.requiredStoredTime("created_at")
+            batch.add(try row.link())
+        }
+        return try await take(batch, fields, call)
+    }
+
+    private static func importDatabase(_ call: RouteCall) async throws -> APIResponse {
+        let fields = try body(call)
+        var batch = ImportBatch(allowsAnySource: true)
+        for row in try rows(fields, "memories", max: ImportBatch.memoriesMax) {
+            // One row of the wrong shape holds up none of the others.
+            do { batch.add(try MemoryFields.memory(row, fillsIn: true)) } catch {
+                batch.errors.append(error.shapeReason)
+            }
+        }
+        for row in try rows(fields, "links", max: ImportBatch.linksMax) { batch.add(try row.link()) }
+        return try await take(batch, fields, call)
+    }
+
+    /// Adds the lists that the export of v0.6.3 does not have.
+    private static func addRest(of fields: BodyFields, to batch: inout ImportBatch) throws {
+        let (few, many) = (ImportBatch.memoriesMax, ImportBatch.linksMax)
+        for row in try rows(fields, "archived", max: few) {
+            try batch.add(
+                MemoryFields.memory(row, fillsIn: true), archivedAt: row.requiredStoredTime("archived_at"),
+                reason: row.requiredText("archive_reason"))
+        }
+        for row in try rows(fields, "archived_links", max: many) { batch.add(try row.link(), to: .archived) }
+        for row in try rows(fields, "link_history", max: many) { batch.add(try row.link(), to: .history) }
+        for row in try rows(fields, "aliases", max: many) { batch.add(try row.alias()) }
+        for row in try rows(fields, "standards", max: few) {
+            try batch.add(
+                row.standard(updatedAt: row.requiredStoredTime("updated_at")), steward: row.optionalText("agent_id"))
+        }
+        for row in try rows(fields, "set_lives", max: few) {
+            try batch.addSetLife(of: row.requiredText("memory_id"), end: row.requiredStoredTime("expires_at"))
+        }
+        for row in try rows(fields, "subscriptions", max: few) { batch.add(try row.subscription()) }
+        for (row, value) in try zip(rows(fields, "pending", max: few), fields.elements("pending", isRequired: false)) {
+            try PendingFields.check(row)
+            guard let pending = PendingFields.pending(value) else {
+                batch.errors.append("pending action \(Validation.shortened(try row.requiredText("id"))): it is invalid")
+                continue
+            }
+            var request = MovedRows.Request(pending)
+            if case .store(let store) = pending.request.action, try row.optionalBool("sets_life") == true {
+                request.terms.setLives = [store.id]
+            }
+            request.terms.replacesRank = try row.optionalBool("replaces_rank") ?? false
+            request.isVersionCurrent = try row.optionalBool("is_version_current")
+            batch.add(request)
+        }
+    }
+
+    private static func addSignatures(of fields: BodyFields, to batch: inout ImportBatch) throws {
+        for row in try rows(fields, "signers", max: ImportBatch.memoriesMax) {
+            guard let key = [UInt8](hexadecimal: try row.requiredText("public_key"), count: Ed25519.keyBytes) else {
+                throw APIFailure.bad("public_key of a signer must be 64 hexadecimal digits")
+            }
+            try batch.addSigner(
+                row.requiredText("name"), publicKey: key, isRevoked: row.optionalBool("revoked") == true)
+        }
+        for row in try rows(fields, "link_signatures", max: ImportBatch.memoriesMax) {
+            guard let signature = try MemorySignature.sent(row.value("signature")) else {
+                throw row.missing("signature")
+            }
+            batch.add(signature, of: try row.linkKey())
+        }
+    }
+
+    private static func body(_ call: RouteCall) throws -> BodyFields {
+        let fields = try BodyFields(JSONBody.json(call.request, hint: "`mneme import FILE` takes files of any size"))
+        if let version = try fields.optionalUnsigned("format_version"), version > Export.formatVersion {
+            throw APIFailure.bad(
+                "format_version \(version) is newer than this build, which reads \(Export.formatVersion)")
+        }
+        if try call.isDryRun(fields) { throw APIFailure.bad("an import has no dry_run, so nothing was done") }
+        return fields
+    }
+
+    private static func rows(_ fields: BodyFields, _ key: String, max: Int) throws -> [BodyFields] {
+        let elements = try fields.elements(key, isRequired: false)
+        if elements.count > max { throw APIFailure.bad("import limited to \(max) \(key) per request") }
+        return try elements.enumerated().map { place, element in
+            // A file comes in many requests, so its rows are known by their ids.
+            let name = element["id"]?.stringValue.map(Validation.shortened) ?? "\(key)[\(place)]"
+            return try BodyFields(ImportedFields.plain(element), place: name)
+        }
+    }
+
+    private static func take(_ batch: ImportBatch, _ fields: BodyFields, _ call: RouteCall) async throws -> APIResponse
+    {
+        let name = try fields.optionalText("on_conflict") ?? call.query.text("on_conflict") ?? ConflictRule.newer.name
+        guard let rule = ConflictRule(name: name) else {
+            let known = ConflictRule.allCases.map(\.name).joined(separator: ", ")
+            throw APIFailure.bad("on_conflict must be one of \(known) (got '\(Validation.shortened(name))')")
+        }
+        var batch = batch
+        try addRest(of: fields, to: &batch)
+        try addSignatures(of: fields, to: &batch)
+        let result = try await call.operations.importRows(batch, rule: rule, call.caller(fields))
+        let done = result.value
+        var body = JSONObject([
+            ("errors", .strings(done.errors)), ("imported", .count(done.imported)), ("links", .count(done.links)),
+        ])
+        body["merged"] = .object(JSONObject(done.merged.map { ($0.id, .string($0.into)) }))
+        if let report = done.details {
+            body["created"] = .count(report.created)
+            body["notes"] = .strings(report.notes)
+            body["replaced"] = .count(report.replaced)
+            body["skipped"] = .count(report.skipped)
+            body["unchanged"] = .count(report.unchanged)
+        }
+        return result.answer(200, .object(body))
+    }
+}
+
+extension BodyFields {
+    fileprivate func link() throws -> ImportedLink {
+        try ImportedLink(
+            key: linkKey(), createdAt: storedTime("created_at"), validFrom: storedTime("valid_from"),
+            validUntil: storedTime("valid_until"), observedBy: optionalText("observed_by"))
+    }
+
+    fileprivate func subscription() throws -> SubscribeCommand {
+        let written = try text("secret_hash", default: "").utf8
+        let digits = written.compactMap(ASCII.hexadecimalDigit)
+        guard digits.count == written.count, digits.isEmpty || digits.count == 64 else {
+            throw APIFailure.bad("secret_hash must be 64 hexadecimal digits")
+        }
+        var hash: [UInt8] = []
+        for place in stride(from: 0, to: digits.count, by: 2) { hash.append(digits[place] << 4 | digits[place + 1]) }
+        return try SubscribeCommand(
+            id: requiredText("id"), url: requiredText("url"), events: requiredText("events"), secretHash: hash,
+            namespaceFilter: optionalText("namespace_filter"), agentFilter: optionalText("agent_filter"),
+            caller: requiredText("created_by"), agentRowID: "", at: requiredStoredTime("created_at"))
+    }
+
+    func alias() throws -> ImportedAlias {
+        try ImportedAlias(
+            entityID: requiredText("entity_id"), alias: requiredText("alias"),
+            createdAt: requiredStoredTime("created_at"))
+    }
+
+    func standard(updatedAt: String) throws -> ImportedStandard {
+        try ImportedStandard(
+            namespace: requiredText("namespace"), memoryID: requiredText("standard_id"),
+            parent: optionalText("parent_namespace"), updatedAt: updatedAt)
+    }
+}

@@ -1,0 +1,53 @@
+/// A request that belongs to a trace, by the headers of W3C Trace Context.
+///
+/// Headers that are not valid are ignored, as the standard asks: tracing never makes a request fail.
+import HTTPServer
+import Operations
+
+struct TracedRequest: Sendable {
+    /// The standard asks that at least so much of `tracestate` be kept.
+    private static let stateBytesMax = 512
+    private static let parentBytes = 55
+
+    let traceID: String
+    /// The caller's span.
+    let parentID: String
+    let isSampled: Bool
+    let state: String?
+    let entries = EntryNotes()
+    let start = ContinuousClock.now
+}
+
+extension TracedRequest {
+    /// Without `traceparent` this is one look at the names of the headers.
+    init?(_ headers: APIHeaders) {
+        guard let value = headers["traceparent"], headers.count("traceparent") == 1 else { return nil }
+        // A later version may append fields, and is read as far as version 00 goes.
+        let (known, rest) = (value.utf8.prefix(Self.parentBytes), value.utf8.dropFirst(Self.parentBytes))
+        let fields = known.split(separator: UInt8(ascii: "-"), omittingEmptySubsequences: false).map {
+            String(decoding: $0, as: UTF8.self)
+        }
+        guard fields.map(\.utf8.count) == [2, 32, 16, 2], fields.allSatisfy(Self.isLowerHexadecimal), fields[0] != "ff",
+            rest.isEmpty || (fields[0] != "00" && rest.first == UInt8(ascii: "-")),
+            fields[1...2].allSatisfy({ $0.contains { $0 != "0" } }), let flags = UInt8(fields[3], radix: 16)
+        else { return nil }
+        self.init(traceID: fields[1], parentID: fields[2], isSampled: flags & 1 == 1, state: Self.state(headers))
+    }
+
+    private static func isLowerHexadecimal(_ text: String) -> Bool {
+        text.utf8.allSatisfy { "0123456789abcdef".utf8.contains($0) }
+    }
+
+    /// The members of all `tracestate` headers, as many whole ones as fit. Only printable ASCII reaches the log.
+    private static func state(_ headers: APIHeaders) -> String? {
+        var kept = ""
+        for field in headers.fields where ASCII.equalIgnoringCase(field.name, "tracestate") {
+            for member in field.value.split(separator: ",").map({ WrittenText.trimmed(String($0)) }) {
+                guard member.utf8.allSatisfy({ $0 >= 0x20 && $0 < 0x7f }), member.contains("=") else { continue }
+                let longer = kept.isEmpty ? member : kept + "," + member
+                if longer.utf8.count <= stateBytesMax { kept = longer }
+            }
+        }
+        return kept.isEmpty ? nil : kept
+    }
+}

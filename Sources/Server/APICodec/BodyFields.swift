@@ -1,0 +1,230 @@
+import HTTPServer
+/// A JSON body, read field by field with the strictness of the contract.
+///
+/// Failures of extraction (415, 413, 400, 422) are plain text, and name a field by its path. Unknown fields are
+/// ignored, and null counts as absent. No type is coerced into another, except an integer into a float.
+import JSON
+import Operations
+
+/// Parses the body of a JSON route.
+public enum JSONBody {
+    /// - Parameter hint: what to do about a body that is too large.
+    public static func json(_ request: APIRequest, hint: String? = nil) throws(APIFailure) -> JSONValue {
+        let bytesMax = APIRequest.bodyBytesMax
+        guard isJSON(contentType: request.headers["content-type"]) else { throw .contentType }
+        if request.bodyExceedsLimit || request.body.count > bytesMax {
+            throw .bodyTooLarge(bytesMax: bytesMax, hint: hint)
+        }
+        do throws(JSONError) {
+            return try JSONValue.parse(WrittenText.utf8(request.body))
+        } catch {
+            throw .syntax(error)
+        }
+    }
+
+    /// `application/json` or `application/<x>+json`, with any parameters.
+    public static func isJSON(contentType: String?) -> Bool {
+        guard let contentType else { return false }
+        let essence = contentType.utf8.prefix { $0 != UInt8(ascii: ";") }
+        let bytes = essence.filter { $0 != UInt8(ascii: " ") && $0 != UInt8(ascii: "\t") }.map(ASCII.lowercased)
+        let prefix = Array("application/".utf8)
+        guard bytes.starts(with: prefix) else { return false }
+        let subtype = bytes.dropFirst(prefix.count)
+        return subtype.elementsEqual("json".utf8)
+            || (subtype.count > 5 && subtype.suffix(5).elementsEqual("+json".utf8))
+    }
+}
+
+/// The fields of bodies and queries that hold namespaces and tags: names that are compared, so the blanks around them,
+/// which nobody sees, are no part of them.
+public enum NameFields {
+    public static let names: Set<String> = [
+        "namespace", "parent", "parent_namespace", "to_namespace", "namespace_filter", "namespace_prefix", "as_agent",
+        "tags", "title",
+    ]
+}
+
+/// The members of one object of the body.
+public struct BodyFields {
+    private let object: JSONObject
+    /// Where the object is, for messages: empty at the root, `[3]` inside an array.
+    private let place: String
+
+    /// - Throws: 422 when the value is not an object.
+    public init(_ value: JSONValue, place: String = "") throws(APIFailure) {
+        guard case .object(let object) = value else {
+            throw .shape((place.isEmpty ? "" : "\(place): ") + BodyFields.mismatch(value, expected: "an object"))
+        }
+        self.object = object
+        self.place = place
+    }
+
+    /// The member as it is; absent and null are told apart.
+    public func value(_ key: String) -> JSONValue? { object[key] }
+
+    public func requiredText(_ key: String) throws(APIFailure) -> String {
+        guard let value = object[key] else {
+            throw .shape((place.isEmpty ? "" : "\(place): ") + "missing field `\(key)`")
+        }
+        return try text(value, key)
+    }
+    public func text(_ key: String, default fallback: String) throws(APIFailure) -> String {
+        try optionalText(key) ?? fallback
+    }
+    public func optionalText(_ key: String) throws(APIFailure) -> String? {
+        guard let value = present(key) else { return nil }
+        return try text(value, key)
+    }
+
+    /// A time in the form in which it is stored. One that cannot be read stays as it is: it is named when its turn
+    /// comes in the order of the checks.
+    public func storedTime(_ key: String) throws(APIFailure) -> String? {
+        try optionalText(key).map { WrittenTime($0)?.text ?? $0 }
+    }
+    public func requiredStoredTime(_ key: String) throws(APIFailure) -> String {
+        let text = try requiredText(key)
+        return WrittenTime(text)?.text ?? text
+    }
+    /// The same for what no check follows: 400 for one that cannot be read; nil for a blank, which says nothing.
+    /// - Parameter isEnd: a day alone counts whole.
+    public func time(_ key: String, isEnd: Bool = false) throws(APIFailure) -> String? {
+        guard let text = try optionalText(key) else { return nil }
+        return try QueryParameters.time(text, key, isEnd: isEnd)
+    }
+
+    public func tier(_ key: String, default fallback: Tier) throws(APIFailure) -> Tier {
+        try optionalTier(key) ?? fallback
+    }
+    public func optionalTier(_ key: String) throws(APIFailure) -> Tier? {
+        guard let value = present(key) else { return nil }
+        return try tier(value, key)
+    }
+
+    public func integer32(_ key: String, default fallback: Int) throws(APIFailure) -> Int {
+        try optionalInteger32(key) ?? fallback
+    }
+    public func optionalInteger32(_ key: String) throws(APIFailure) -> Int? {
+        guard let value = present(key) else { return nil }
+        return try integer32(value, key)
+    }
+    public func optionalInteger64(_ key: String) throws(APIFailure) -> Int64? {
+        guard let value = present(key) else { return nil }
+        guard case .integer(let number) = value else { throw mismatch(value, key, expected: "i64") }
+        return number
+    }
+    public func optionalBool(_ key: String) throws(APIFailure) -> Bool? {
+        guard let value = present(key) else { return nil }
+        guard case .bool(let flag) = value else { throw mismatch(value, key, expected: "a boolean") }
+        return flag
+    }
+    public func optionalUnsigned(_ key: String) throws(APIFailure) -> Int? {
+        guard let value = present(key) else { return nil }
+        switch value {
+        case .integer(let number) where number >= 0: return Int(number)
+        // Every use clamps far below this.
+        case .unsigned: return Int.max
+        default: throw mismatch(value, key, expected: "usize")
+        }
+    }
+
+    public func double(_ key: String, default fallback: Double) throws(APIFailure) -> Double {
+        try optionalDouble(key) ?? fallback
+    }
+    public func optionalDouble(_ key: String) throws(APIFailure) -> Double? {
+        guard let value = present(key) else { return nil }
+        guard let number = value.doubleValue else { throw mismatch(value, key, expected: "f64") }
+        return number
+    }
+
+    public func missing(_ key: String) -> APIFailure {
+        .shape((place.isEmpty ? "" : "\(place): ") + "missing field `\(key)`")
+    }
+
+    /// One of two names for the same thing; the first wins.
+    public func requiredText(_ key: String, or other: String) throws(APIFailure) -> String {
+        if let found = try optionalText(key) { return found }
+        if let found = try optionalText(other) { return found }
+        throw missing(key)
+    }
+
+    public func requiredTexts(_ key: String) throws(APIFailure) -> [String] {
+        guard let value = object[key] else { throw missing(key) }
+        return try texts(value, key)
+    }
+
+    /// The elements of an array, whatever they are.
+    public func elements(_ key: String, isRequired: Bool) throws(APIFailure) -> [JSONValue] {
+        guard let value = isRequired ? object[key] : present(key) else {
+            if isRequired { throw missing(key) }
+            return []
+        }
+        guard case .array(let elements) = value else { throw mismatch(value, key, expected: "a sequence") }
+        return elements
+    }
+
+    public func texts(_ key: String) throws(APIFailure) -> [String] {
+        try optionalTexts(key) ?? []
+    }
+    public func optionalTexts(_ key: String) throws(APIFailure) -> [String]? {
+        guard let value = present(key) else { return nil }
+        return try texts(value, key)
+    }
+
+    /// The member as it is; absent and null are the same.
+    public func present(_ key: String) -> JSONValue? {
+        guard let value = object[key], value != .null else { return nil }
+        return value
+    }
+    private func text(_ value: JSONValue, _ key: String) throws(APIFailure) -> String {
+        guard case .string(let text) = value else { throw mismatch(value, key, expected: "a string") }
+        return NameFields.names.contains(key) ? WrittenText.trimmed(text) : text
+    }
+    private func tier(_ value: JSONValue, _ key: String) throws(APIFailure) -> Tier {
+        let name = try text(value, key)
+        guard let tier = Tier(name: name) else {
+            throw .shape("\(path(key)): unknown variant `\(name)`, expected one of `short`, `mid`, `long`")
+        }
+        return tier
+    }
+    private func integer32(_ value: JSONValue, _ key: String) throws(APIFailure) -> Int {
+        switch value {
+        case .integer(let number):
+            guard let small = Int32(exactly: number) else {
+                throw .shape("\(path(key)): invalid value: integer `\(number)`, expected i32")
+            }
+            return Int(small)
+        case .unsigned(let number):
+            throw .shape("\(path(key)): invalid value: integer `\(number)`, expected i32")
+        case .null, .bool, .double, .string, .array, .object:
+            throw mismatch(value, key, expected: "i32")
+        }
+    }
+    private func texts(_ value: JSONValue, _ key: String) throws(APIFailure) -> [String] {
+        guard case .array(let elements) = value else { throw mismatch(value, key, expected: "a sequence") }
+        var texts: [String] = []
+        texts.reserveCapacity(elements.count)
+        let isName = NameFields.names.contains(key)
+        for (index, element) in elements.enumerated() {
+            let text = try text(element, "\(key)[\(index)]")
+            texts.append(isName ? WrittenText.trimmed(text) : text)
+        }
+        return texts
+    }
+
+    private func path(_ key: String) -> String { place.isEmpty ? key : "\(place).\(key)" }
+
+    private func mismatch(_ value: JSONValue, _ key: String, expected: String) -> APIFailure {
+        .shape("\(path(key)): \(BodyFields.mismatch(value, expected: expected))")
+    }
+
+    public static func mismatch(_ value: JSONValue, expected: String) -> String {
+        let found: String =
+            switch value {
+            case .null, .array, .object: value.kindName
+            case .bool, .integer, .unsigned, .double: "\(value.kindName) `\(value.text)`"
+            // The text itself may be large or private.
+            case .string: "string"
+            }
+        return "invalid type: \(found), expected \(expected)"
+    }
+}

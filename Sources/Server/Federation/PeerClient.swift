@@ -1,0 +1,103 @@
+import JSON
+/// Calls the sync routes of one peer, and remembers what its responses reveal: what kind of store it is, and how slow.
+import MnemeHTTPClient
+import Synchronization
+
+package struct PeerRequest: Sendable {
+    package var method: String
+    /// Path and query behind the peer's base address.
+    package var target: String
+    package var body: [UInt8] = []
+    /// The `Idempotency-Key` of v0.6.3, which names the item in any script.
+    var key: String?
+    var timeoutMilliseconds: Int64 = 0
+}
+
+package final class PeerClient: Sendable {
+    package typealias Transport = @Sendable (PeerRequest) async throws(ExchangeError) -> HTTPResponse
+
+    enum Kind: Hashable {
+        case unknown
+        /// A node of v0.6.3.
+        case legacy
+        /// Earlier builds, and stores without peers, have no id.
+        case mneme(storeID: String?)
+
+        /// The id by which the peer's own changes can be recognized here.
+        var storeID: String? { if case .mneme(let storeID) = self { storeID } else { nil } }
+    }
+
+    /// A request that timed out is sent again, so a limit that stays too short would never let a slow peer finish. The
+    /// limit therefore starts above the deadline of a write and doubles with each timeout. It stays short enough that a
+    /// peer which dropped a request has everything within a minute of its return.
+    private static let timeoutMilliseconds: ClosedRange<Int64> = 4_000...45_000
+    /// v0.6.3 commits the items of a push one by one.
+    private static let itemMilliseconds: Int64 = 20
+
+    private let transport: Transport
+    private let timeoutMin: Int64
+    private let state: Mutex<(kind: Kind, timeout: Int64)>
+
+    package init(quorumTimeoutMilliseconds: Int64, transport: @escaping Transport) {
+        self.transport = transport
+        timeoutMin = max(Self.timeoutMilliseconds.lowerBound, 2 * quorumTimeoutMilliseconds)
+        state = Mutex((.unknown, timeoutMin))
+    }
+
+    var kind: Kind { state.withLock { $0.kind } }
+
+    func push(_ body: [UInt8], key: String?, itemsCount: Int) async throws(ExchangeError) -> HTTPResponse {
+        let extra = Int64(itemsCount) * Self.itemMilliseconds
+        let response = try await send(
+            PeerRequest(method: "POST", target: "/api/v1/sync/push", body: body, key: key), extraMilliseconds: extra)
+        if response.status == 200, case .mneme = kind {
+            // Another store can take over the address.
+            let storeID = response.json?["store_id"]?.stringValue
+            if kind != .mneme(storeID: storeID) { setKind(.unknown) }
+        }
+        return response
+    }
+
+    /// - Parameter extraMilliseconds: added to the timeout, for a large page.
+    /// - Returns: the response of `GET /sync/since`, and its JSON if it is a page.
+    func rows(
+        query: String, extraMilliseconds: Int64
+    ) async throws(ExchangeError) -> (response: HTTPResponse, page: JSONValue?) {
+        let response = try await send(
+            PeerRequest(method: "GET", target: "/api/v1/sync/since?\(query)"), extraMilliseconds: extraMilliseconds)
+        guard response.status == 200, let page = response.json, page["memories"]?.arrayValue != nil else {
+            return (response, nil)
+        }
+        // The body decides, since a proxy may drop headers. Only Mneme returns `after_id`.
+        setKind(page["after_id"] == nil ? .legacy : .mneme(storeID: page["store_id"]?.stringValue))
+        return (response, page)
+    }
+
+    private func setKind(_ kind: Kind) { state.withLock { $0.kind = kind } }
+
+    private func send(_ request: PeerRequest, extraMilliseconds: Int64) async throws(ExchangeError) -> HTTPResponse {
+        var request = request
+        let timeout = state.withLock { $0.timeout }
+        request.timeoutMilliseconds = timeout + extraMilliseconds
+        let start = ContinuousClock.now
+        do {
+            let response = try await transport(request)
+            setTimeout(2 * Int64((ContinuousClock.now - start) / .milliseconds(1)))
+            return response
+        } catch {
+            if case .timedOut = error { setTimeout(2 * timeout) }
+            throw error
+        }
+    }
+
+    private func setTimeout(_ milliseconds: Int64) {
+        state.withLock { $0.timeout = max(timeoutMin, min(milliseconds, Self.timeoutMilliseconds.upperBound)) }
+    }
+}
+
+extension HTTPResponse {
+    /// nil if the body is not JSON.
+    var json: JSONValue? {
+        do throws(JSONError) { return try JSONValue.parse(bodyBytes) } catch { return nil }
+    }
+}

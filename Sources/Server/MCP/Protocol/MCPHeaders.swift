@@ -1,0 +1,63 @@
+/// The headers of Streamable HTTP, which repeat parts of the body for proxies, and those that Mneme adds.
+import Foundation
+import HTTPServer
+import Operations
+
+public enum MCPHeaders {
+    /// Every answer of the door has this header, so that a proxy's page is not taken for one.
+    public static let outcome = "x-mneme-mcp"
+
+    public enum Outcome: String, Sendable {
+        case answered
+        /// Nothing was done, and another node or a later try may succeed.
+        case unavailable
+        /// The same, but the write may have taken effect.
+        case unknown
+    }
+
+    private static let encoding = (prefix: "=?base64?", suffix: "?=")
+
+    /// The headers that a client has to send with this request.
+    public static func mirrors(of request: RPCMessage) -> [(name: String, value: String)] {
+        guard request.isStateless else { return [] }
+        var headers = [("MCP-Protocol-Version", Revision.stateless), ("Mcp-Method", request.method)]
+        if let name = subject(of: request) {
+            headers.append(("Mcp-Name", encoding.prefix + Data(name.utf8).base64EncodedString() + encoding.suffix))
+        }
+        return headers
+    }
+
+    static func check(_ headers: APIHeaders, against request: RPCMessage) throws(RPCError) {
+        let version = headers["mcp-protocol-version"]
+        guard request.isStateless else {
+            // After a handshake clients name another version than they agreed on, or none.
+            guard let version, request.method != "initialize", !Revision.withHandshake.contains(version) else { return }
+            throw version == Revision.stateless
+                ? RPCMessage.missingMeta("protocolVersion") : Revision.unsupported(version)
+        }
+        guard let asked = request.meta("protocolVersion")?.stringValue else { return }
+        // Some clients leave an older version in the header. Both are spoken here, so the body decides.
+        let isMixed = Revision.withHandshake.contains(version ?? "")
+        var expected = [("Mcp-Method", request.method), ("Mcp-Name", subject(of: request))]
+        if !isMixed { expected.append(("MCP-Protocol-Version", asked)) }
+        for case (let name, let value?) in expected where !isMixed || headers[name] != nil {
+            guard headers.count(name) == 1, headers[name].flatMap(decoded) == Array(value.utf8) else {
+                throw RPCError(.headerMismatch, "the header \(name) is missing, or differs from the body")
+            }
+        }
+    }
+
+    private static func subject(of request: RPCMessage) -> String? {
+        switch request.method {
+        case "tools/call", "prompts/get": request.parameters["name"]?.stringValue
+        case "resources/read": request.parameters["uri"]?.stringValue
+        default: nil
+        }
+    }
+
+    private static func decoded(_ value: String) -> [UInt8]? {
+        guard value.hasPrefix(encoding.prefix), value.hasSuffix(encoding.suffix) else { return Array(value.utf8) }
+        let digits = value.dropFirst(encoding.prefix.count).dropLast(encoding.suffix.count)
+        return Data(base64Encoded: String(digits)).map { Array($0) }
+    }
+}

@@ -1,0 +1,64 @@
+/// What a `memory://` address names.
+import APICodec
+import JSON
+import Operations
+
+enum Resource: Hashable {
+    case memory(id: String)
+    case namespaces
+    case namespace(String)
+    case standard(namespace: String)
+
+    private static let scheme = "memory://"
+    /// The longest namespace fits with every byte escaped.
+    private static let uriBytesMax = 8_192
+
+    /// The slashes of a namespace may be escaped or not, because clients fill templates in both ways.
+    init?(uri: String) {
+        guard uri.hasPrefix(Self.scheme), uri.utf8.count <= Self.uriBytesMax else { return nil }
+        let parts = Array(uri.utf8.dropFirst(Self.scheme.count)).split(separator: UInt8(ascii: "/"), maxSplits: 1)
+        guard let kind = parts.first, let name = parts.count == 2 ? PercentEncoding.decoded(parts[1]) : "" else {
+            return nil
+        }
+        switch String(decoding: kind, as: UTF8.self) {
+        case "memories" where Validation.id(name) == nil: self = .memory(id: name)
+        case "namespaces" where name.isEmpty: self = .namespaces
+        case "namespaces" where Validation.namespace(name) == nil: self = .namespace(name)
+        case "standards" where Validation.namespace(name) == nil: self = .standard(namespace: name)
+        default: return nil
+        }
+    }
+
+    var uri: String {
+        switch self {
+        case .memory(let id): "\(Self.scheme)memories/\(Self.escaped(id))"
+        case .namespaces: "\(Self.scheme)namespaces"
+        case .namespace(let name): "\(Self.scheme)namespaces/\(Self.escaped(name))"
+        case .standard(let name): "\(Self.scheme)standards/\(Self.escaped(name))"
+        }
+    }
+
+    static var templates: JSONValue {
+        func template(_ name: String, _ path: String, _ summary: String) -> JSONValue {
+            [
+                "description": .string(summary), "mimeType": "application/json", "name": .string(name),
+                "uriTemplate": .string(scheme + path),
+            ]
+        }
+        return [
+            "resourceTemplates": [
+                template("memory", "memories/{id}", "One memory with its links and version."),
+                template("namespace", "namespaces/{namespace}", "The most important memories of a namespace."),
+                template("standard", "standards/{namespace}", "The standing rules and the policy of a namespace."),
+            ]
+        ]
+    }
+
+    private static func escaped(_ name: String) -> String {
+        name.utf8.map { byte in
+            let character = Character(Unicode.Scalar(byte))
+            let isPlain = byte < 0x80 && (character.isLetter || character.isNumber || "-._~/".contains(character))
+            return isPlain ? String(character) : (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
+        }.joined()
+    }
+}

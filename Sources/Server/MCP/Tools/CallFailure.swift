@@ -1,0 +1,55 @@
+/// Why a call failed, in words that a model can act on.
+import APICodec
+import Operations
+
+public struct CallFailure: Error, Sendable, CustomStringConvertible {
+    public var description: String
+    var outcome = MCPHeaders.Outcome.answered
+
+    public init(_ description: String, outcome: MCPHeaders.Outcome = .answered) {
+        self.description = description
+        self.outcome = outcome
+    }
+
+    init(_ error: any Error) {
+        switch (error as? OperationError)?.reason {
+        case nil, .cluster: self = error as? CallFailure ?? CallFailure("internal server error")
+        case .notFound("not found"): self.init("memory not found")
+        case .invalid(let text), .unprocessable(let text), .tooLarge(let text), .notFound(let text), .denied(let text),
+            .conflict(let text), .noEmbedder(let text), .failed(let text):
+            self.init(text)
+        case .notAdmitted: self.init(OperationError.notAdmittedText)
+        case .limited(let text, _): self.init(text)
+        case .versionConflict(let current, let expected):
+            self.init(
+                "version differs: expected \(expected), the memory has \(current.version); "
+                    + "read it again with memory_get, and repeat the change on that")
+        case .quorumNotMet(let quorum, _):
+            self.init(
+                "quorum_not_met: the write is committed here, so do not repeat it; \(quorum.got) of \(quorum.needed) "
+                    + "stores have it, and the others are told as soon as they answer")
+        case .service(let error): self.init(service: error)
+        }
+    }
+
+    private init(service error: ServiceError) {
+        switch error {
+        case .unavailable(let reason), .overloaded(let reason): self.init(reason, outcome: .unavailable)
+        case .tooStale: self.init("the state of this node is too old", outcome: .unavailable)
+        case .outcomeUnknown(let reason):
+            self.init("outcome unknown: \(reason). The write may have taken effect.", outcome: .unknown)
+        case .tooLarge(let bytes, let bytesMax): self.init("the write has \(bytes) bytes, the limit is \(bytesMax)")
+        case .invalid(let reason): self.init(reason)
+        case .notBuilt(let what): self.init("\(what) is not built in this version")
+        case .storage: self.init("internal server error", outcome: .unavailable)
+        }
+    }
+
+    /// Tools of v0.6.3 word some failures differently from its routes.
+    /// - Parameter phrases: the route's words, and the tool's; the first pair that fits is used.
+    init(_ error: OperationError, rewording phrases: KeyValuePairs<String, String>) {
+        self.init(error)
+        guard let phrase = phrases.first(where: { description.contains($0.key) }) else { return }
+        description = description.replacing(phrase.key, with: phrase.value, maxReplacements: 1)
+    }
+}

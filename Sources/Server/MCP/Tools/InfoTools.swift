@@ -1,0 +1,42 @@
+/// What the store holds and can do, and the tools that need a language model.
+import APICodec
+import JSON
+import Operations
+
+enum InfoTools {
+    static let stats = Tool("stats", .reads, "Count the memories by tier and namespace.") { call in
+        let stats = try await call.operations.stats(call.caller).value
+        let tiers = stats.byTier.map { row -> JSONValue in ["count": .count(row.count), "tier": .string(row.tier.name)]
+        }
+        return [
+            "by_namespace": .array(stats.byNamespace.map(\.json)), "by_tier": .array(tiers),
+            "db_size_bytes": .number(stats.databaseSizeBytes), "expiring_soon": .count(stats.expiringSoon),
+            "links_count": .count(stats.linksCount), "total": .count(stats.total),
+        ]
+    }
+
+    static let capabilities = Tool("capabilities", .reads, "Show which features and models this server has.") { call in
+        await Capabilities.json(call.operations, call.caller).adding(
+            "tier", call.featureTier.map { .string($0.rawValue) })
+    }
+
+    // A node has no language model. `mneme mcp --tier smart` has one beside it, and answers these calls itself.
+
+    static let expandQuery = Tool(
+        "expand_query", .reads, "Get related search terms from a language model. Smart tier and above.",
+        [.text("query").required]
+    ) { _ in throw withoutModel("query expansion") }
+
+    static let autoTag = Tool(
+        "auto_tag", .adds, "Have a language model add tags to a memory. Smart tier and above.", [.id]
+    ) { _ in throw withoutModel("auto-tagging") }
+
+    static let detectContradiction = Tool(
+        "detect_contradiction", .reads, "Ask a language model whether two memories disagree. Smart tier and above.",
+        [.text("id_a").required, .text("id_b").required]
+    ) { _ in throw withoutModel("contradiction detection") }
+
+    private static func withoutModel(_ what: String) -> CallFailure {
+        CallFailure("\(what) requires smart or autonomous tier (mneme mcp --tier smart, with Ollama)")
+    }
+}

@@ -1,0 +1,173 @@
+/// Keeps a node's certificates current, and tells the log, the status and the metrics how they stand.
+import Federation
+import Foundation
+import HTTPServer
+import Logging
+import RaftTCP
+import Service
+import Synchronization
+import TLS
+
+final class CertificateKeeper: Sendable {
+    private static let pause = Duration.milliseconds(500)
+    private static let warningDays: Int64 = 30
+    private static let plainClientsMax = 32
+    private static let plainClientMemory = Duration.seconds(600)
+
+    let forClients: TLSContext?
+    let forNodes: PeerSecurity?
+    let forFederation: TLSContext?
+    let allowsPlainClients: Bool
+    private let watched: [(use: String, files: WatchedContext)]
+    private let logger: Logger
+    /// By use. Finding them checks signatures, which is too much work for every status.
+    private let inUse = Mutex<[String: (own: CertificateFacts, firstToExpire: CertificateFacts)]>([:])
+    private let plain = Mutex<(requests: Int64, last: [String: ContinuousClock.Instant])>((0, [:]))
+
+    /// Reads all files for the first time.
+    init(_ configuration: ServeConfiguration, logger: Logger) throws(TLSError) {
+        let (security, node, cluster) = (configuration.security, configuration.nodeID, configuration.clusterName)
+        let nodes = try security?.openForNodes(as: node, of: cluster)
+        let clients = try security?.openForClients(as: node, of: cluster)
+        var federation: WatchedContext?
+        if configuration.federation != nil {
+            let peer = configuration.peerCertificates
+            let files = [peer.certificateFile, peer.keyFile, peer.authorityFile].compactMap { $0 }
+            federation = try WatchedContext(files: files) { () throws(TLSError) in try peer.context() }
+        }
+        let allowsPlainNodes = security?.allowsPlainNodes ?? false
+        forNodes = nodes.map { PeerSecurity(context: $0.context, clusterName: cluster, allowsPlain: allowsPlainNodes) }
+        forClients = clients?.context
+        forFederation = federation?.context
+        allowsPlainClients = security?.allowsPlainClients ?? false
+        let all: [(String, WatchedContext?)] = [("nodes", nodes), ("clients", clients), ("federation", federation)]
+        watched = all.compactMap { use, files in files.map { (use, $0) } }
+        self.logger = logger
+        for (use, files) in watched { remember(files, for: use) }
+        warn(of: configuration)
+    }
+
+    private func warn(of configuration: ServeConfiguration) {
+        if allowsPlainClients || forNodes?.allowsPlain == true {
+            logger.warning("--allow-plain lets callers in without TLS; drop it once `mneme cluster status` names none")
+        }
+        if let security = configuration.security, security.allowlistFile == nil, !security.requiresClientCertificate {
+            logger.warning("TLS without --mtls-allowlist or --require-client-cert: clients need no certificate")
+        }
+        guard forNodes == nil, let host = configuration.listen?.host else { return }
+        guard !host.hasPrefix("127."), host != "::1", host != "localhost" else { return }
+        logger.warning(
+            "whoever reaches the port for nodes on \(host) can act as a node; `mneme certs create` and --certs close it"
+        )
+    }
+
+    // MARK: Files
+
+    /// Until the task is cancelled. A warning is logged when its text is new, so one about expiry comes once a day.
+    func run() async {
+        var told: [String] = []
+        while !watched.isEmpty {
+            for (use, files) in watched where files.look() {
+                remember(files, for: use)
+                logger.notice("took up new TLS files for \(use): \(files.files.joined(separator: ", "))")
+            }
+            let problems = problems
+            for problem in problems where !told.contains(problem) { logger.warning("\(problem)") }
+            told = problems
+            do { try await Task.sleep(for: Self.pause) } catch { return }
+        }
+    }
+
+    private func remember(_ files: WatchedContext, for use: String) {
+        guard let own = files.context.current.certificate, let first = files.context.current.firstToExpire else {
+            return
+        }
+        inUse.withLock { $0[use] = (own, first) }
+    }
+
+    private var problems: [String] {
+        var found: Set<String> = []
+        for (use, files) in watched {
+            if let problem = files.problem { found.insert("keeps the TLS files that it had: \(problem)") }
+            guard let (own, first) = inUse.withLock({ $0[use] }) else { continue }
+            let name = "TLS cert \(files.files[0])"
+            let days = Self.daysLeft(first)
+            if let lapse = own.lapse {
+                found.insert("\(name) \(lapse)")
+            } else if days < Self.warningDays {
+                let end = first.lapse ?? "expires in \(days) days, at \(CertificateFacts.date(first.notAfter))"
+                found.insert("\(first == own ? "" : "an authority of ")\(name) \(end); see `mneme certs renew`")
+            }
+        }
+        return found.sorted()
+    }
+
+    private static func daysLeft(_ certificate: CertificateFacts) -> Int64 {
+        Int64(((Double(certificate.notAfter) - Date().timeIntervalSince1970) / 86_400).rounded(.down))
+    }
+
+    // MARK: Reports
+
+    /// Notes who still comes without TLS.
+    func note(_ source: RequestSource) {
+        guard allowsPlainClients, !source.isEncrypted, let address = source.address else { return }
+        plain.withLock { plain in
+            plain.requests += 1
+            plain.last[address] = .now
+            if plain.last.count > Self.plainClientsMax, let oldest = plain.last.min(by: { $0.value < $1.value }) {
+                plain.last[oldest.key] = nil
+            }
+        }
+    }
+
+    /// - Returns: nil for a node without any certificate.
+    func report(_ transport: TCPTransport) async -> TransportReport? {
+        var report = TransportReport()
+        report.certificates = inUse.withLock { $0 }.sorted { $0.key < $1.key }.map { use, facts in
+            TransportReport.Certificate(
+                use: use, fingerprint: facts.own.fingerprint,
+                expiresAt: CertificateFacts.date(facts.firstToExpire.notAfter),
+                daysLeft: Self.daysLeft(facts.firstToExpire))
+        }
+        report.problems = problems
+        guard !report.certificates.isEmpty || !report.problems.isEmpty else { return nil }
+        if let forNodes { report.nodes = forNodes.allowsPlain ? .optional : .required }
+        if forClients != nil { report.clients = allowsPlainClients ? .optional : .required }
+        let now = ContinuousClock.now
+        for (address, last) in plain.withLock({ $0.last }) where now - last < Self.plainClientMemory {
+            report.plainClients[address] = (now - last).components.seconds
+        }
+        // A transport that has stopped has no peers to tell of.
+        for peer in (try? await transport.statistics) ?? [] {
+            if peer.isPlain { report.plainNodes.append(peer.node.rawValue) }
+            guard forNodes != nil, !peer.isConnected else { continue }
+            report.problems.append("no connection to node \(peer.node.rawValue): \(peer.dialProblem ?? "dialling")")
+        }
+        return report
+    }
+
+    func metricsText(_ transport: TCPTransport) async -> String {
+        guard let report = await report(transport) else { return "" }
+        var text = ""
+        func family(_ name: String, _ kind: String, _ help: String, _ samples: [(use: String?, value: Int64)]) {
+            text += "# HELP mneme_tls_\(name) \(help)\n# TYPE mneme_tls_\(name) \(kind)\n"
+            for (use, value) in samples {
+                let label = use.map { ",use=\"\($0)\"" } ?? ""
+                text += "mneme_tls_\(name){node=\"\(transport.nodeID.rawValue)\"\(label)} \(value)\n"
+            }
+        }
+        family(
+            "certificate_expiry_days", "gauge", "Whole days until the certificate in use, or its authority, expires.",
+            report.certificates.map { ($0.use, $0.daysLeft) })
+        family(
+            "certificate_expiry_timestamp_seconds", "gauge", "When the certificate in use, or its authority, expires.",
+            inUse.withLock { $0 }.sorted { $0.key < $1.key }.map { ($0.key, $0.value.firstToExpire.notAfter) })
+        family(
+            "files_refused", "gauge", "1 while changed files are bad and the earlier ones stay in use.",
+            watched.map { ($0.use, $0.files.problem == nil ? 0 : 1) })
+        family("plain_nodes", "gauge", "Peers connected without TLS.", [(nil, Int64(report.plainNodes.count))])
+        let requests = plain.withLock { $0.requests }
+        family("plain_requests_total", "counter", "Requests without TLS that --allow-plain let in.", [(nil, requests)])
+        return text
+    }
+}

@@ -1,0 +1,73 @@
+import Foundation
+import JSON
+/// Writes lines to a descriptor on a thread of its own, so that a reader that stops holds up nobody else.
+///
+/// The descriptor stays blocking, because `O_NONBLOCK` would also change it for every process that shares it, and does
+/// nothing for a file on a disk that hangs. Lines that find no room or cannot be written are dropped and counted.
+import Posix
+import Synchronization
+
+final class LineWriter: TextOutputStream, Sendable {
+    private struct State {
+        var lines: [String] = []
+        /// This includes the lines that the thread has taken and not written yet.
+        var waitingBytes = 0
+        var droppedLines: UInt64 = 0
+        var reportedLines: UInt64 = 0
+    }
+
+    private let descriptor: Int32
+    private let waitingBytesMax: Int
+    private let state = Mutex(State())
+    private let work = DispatchSemaphore(value: 0)
+    private let unwritten = DispatchGroup()
+
+    /// The writer and its thread live as long as the process.
+    init(descriptor: Int32, waitingBytesMax: Int = 1 << 20) {
+        self.descriptor = descriptor
+        self.waitingBytesMax = waitingBytesMax
+        let thread = Thread { self.run() }
+        thread.name = "mneme-output"
+        thread.start()
+    }
+
+    var droppedLines: UInt64 { state.withLock { $0.droppedLines } }
+
+    /// - Parameter line: ends with its line break.
+    func write(_ line: String) {
+        state.withLock { state in
+            guard state.waitingBytes + line.utf8.count <= waitingBytesMax else {
+                state.droppedLines += 1
+                return
+            }
+            state.waitingBytes += line.utf8.count
+            state.lines.append(line)
+            guard state.lines.count == 1 else { return }
+            unwritten.enter()
+            work.signal()
+        }
+    }
+
+    /// Blocks until no line waits any more, or until the deadline.
+    func drain(until deadline: DispatchTime) { _ = unwritten.wait(timeout: deadline) }
+
+    private func run() {
+        while true {
+            work.wait()
+            for line in state.withLock({ exchange(&$0.lines, with: []) }) {
+                let isWritten = put(line)
+                state.withLock { state in
+                    state.waitingBytes -= line.utf8.count
+                    if !isWritten { state.droppedLines += 1 }
+                }
+            }
+            let gap = state.withLock { $0.droppedLines - $0.reportedLines }
+            if gap > 0, put("mneme: \(gap) lines were dropped because this output did not take them\n") {
+                state.withLock { $0.reportedLines += gap }
+            }
+            unwritten.leave()
+        }
+    }
+
+    private func put(_ line: String) -> Bool { Descriptor.write(Array(line.escapedBlock.utf8), to: descriptor) == nil }
+}

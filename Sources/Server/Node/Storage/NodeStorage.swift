@@ -1,0 +1,126 @@
+import Dispatch
+import Foundation
+import Logging
+import Raft
+import RaftAdapter
+import Service
+import StateMachine
+
+/// Measures a data directory: once at the start for its budget, and later for status and metrics.
+struct NodeStorage: Sendable {
+    private typealias Sizes = [StorageReport.Part: UInt64]
+
+    let budget: StorageBudget
+    private let root: String
+    private let checkpointBytes: Int
+    /// Listing a directory can wait for the disk, which an event loop must not.
+    private let queue = DispatchQueue(label: "mneme-storage")
+
+    init(_ configuration: ServeConfiguration) {
+        root = configuration.dataDirectory
+        budget = StorageBudget(roomBytes: Self.roomBytes(root), segmentBytesMax: configuration.segmentBytes)
+        checkpointBytes = budget.fit(configuration.nodeOptions).checkpointBytes
+    }
+
+    /// Options for founding a log in `root`, where all that is there already stays.
+    static func foundingOptions(in root: String, segmentBytesMax: Int) -> LogOptions {
+        StorageBudget(roomBytes: freeBytes(near: "\(root)/log"), segmentBytesMax: segmentBytesMax).fit(LogOptions())
+    }
+
+    /// A file system that does not tell is taken to be large.
+    static func freeBytes(near path: String) -> UInt64 {
+        var path = path
+        while path != ".", path != "/", access(path, F_OK) != 0 { path = RestorePlace.parent(of: path) }
+        return PosixStoreFiles().freeBytes(path) ?? 1 << 50
+    }
+
+    /// Where log and store have a volume each, the smaller one decides.
+    private static func roomBytes(_ root: String) -> UInt64 {
+        var rooms: [dev_t: UInt64] = [:]
+        for path in ["\(root)/log", "\(root)/store"] {
+            var status = stat()
+            guard stat(path, &status) == 0 || stat(root, &status) == 0 else { continue }
+            rooms[status.st_dev, default: freeBytes(near: path)] += sizes(in: [path]).values.reduce(0, +)
+        }
+        return rooms.values.min() ?? freeBytes(near: root)
+    }
+
+    static func spareBytes(in root: String) -> UInt64 { sizes(in: ["\(root)/log"])[.spares, default: 0] }
+
+    private static func sizes(in directories: [String]) -> Sizes {
+        var sizes = Sizes()
+        var open = directories
+        while let directory = open.popLast() {
+            // What is removed meanwhile takes no room.
+            for name in (try? PosixStoreFiles().names(in: directory)) ?? [] {
+                var status = stat()
+                if name.hasPrefix("generation-") {
+                    open.append("\(directory)/\(name)")
+                } else if let part = part(of: name), stat("\(directory)/\(name)", &status) == 0 {
+                    sizes[part, default: 0] += UInt64(status.st_size)
+                }
+            }
+        }
+        return sizes
+    }
+
+    private static func part(of name: String) -> StorageReport.Part? {
+        let prefixes: KeyValuePairs<String, StorageReport.Part> = [
+            "wal-": .log, "segment-": .spares, "state.db-wal": .writeAhead, "state.db": .database, "vectors-": .vectors,
+            "incoming-": .snapshots, "outgoing-": .snapshots,
+        ]
+        return prefixes.first { name.hasPrefix($0.key) }?.value
+    }
+
+    func report(_ gauges: NodeGauges) async -> StorageReport {
+        await withCheckedContinuation { continuation in
+            queue.async { continuation.resume(returning: measure(gauges)) }
+        }
+    }
+
+    private func measure(_ gauges: NodeGauges) -> StorageReport {
+        let (log, store) = (budget.fit(LogOptions()), budget.fit(StoreOptions()))
+        let room = gauges.current.storage
+        let sizes = Self.sizes(in: ["\(root)/log", "\(root)/store"])
+        let free = min(Self.freeBytes(near: "\(root)/log"), Self.freeBytes(near: "\(root)/store"))
+        // These parts have no size of their own. They may grow until only their margin is free.
+        func reach(_ part: StorageReport.Part, marginBytes: UInt64) -> UInt64 {
+            sizes[part, default: 0] + free - min(free, marginBytes)
+        }
+        var report = StorageReport()
+        report.roomBytes = budget.roomBytes
+        report.freeBytes = room?.freeBytes
+        report.wantedBytes = room?.wantedBytes ?? log.lowMarkBytes
+        report.isLow = room?.isLow ?? false
+        report.bytes = sizes
+        // The oldest and the newest segment are only partly in use.
+        report.budgetBytes[.log] = log.keepBytesMax + UInt64(clamping: checkpointBytes + 2 * log.segmentBytes)
+        report.budgetBytes[.spares] = UInt64((1 + log.reserveSegments) * log.segmentBytes)
+        report.budgetBytes[.writeAhead] = UInt64(store.pinnedWALBytesMax)
+        report.budgetBytes[.database] = reach(.database, marginBytes: log.lowMarkBytes)
+        report.budgetBytes[.snapshots] = reach(.snapshots, marginBytes: store.snapshotMarginBytes)
+        report.budgetBytes[.vectors] = reach(.vectors, marginBytes: UInt64(store.vectorMarginBytes))
+        if let room, room.isLow {
+            report.problems = ["the disk is nearly full, and takes no new writes: \(room.words)"]
+        }
+        report.problems += gauges.problems.current.map(\.text)
+        return report
+    }
+
+    /// Logs the budget, and returns gauges that log what becomes of it.
+    /// - Parameter isAlone: a cluster of one makes no snapshots.
+    func makeGauges(isAlone: Bool, logger: Logger) -> NodeGauges {
+        let problems = StorageProblems { text, isWarning in logger.log(level: isWarning ? .warning : .info, "\(text)") }
+        let gauges = NodeGauges(problems: problems)
+        let report = measure(gauges)
+        let parts = StorageReport.Part.allCases.map { part in
+            let (bytes, budget) = (report.bytes[part, default: 0], report.budgetBytes[part, default: 0])
+            return "\(part.rawValue) \(bytes >> 20) of \(budget >> 20) MiB (\(report.percent(budget))%)"
+        }
+        logger.info("storage budget for \(report.roomBytes >> 20) MiB of room: \(parts.joined(separator: ", "))")
+        if !isAlone, report.budgetBytes[.snapshots, default: 0] < report.bytes[.database, default: 0] {
+            logger.warning("\(root) has no room for a second copy of its database, so snapshots will have to wait")
+        }
+        return gauges
+    }
+}

@@ -1,0 +1,90 @@
+/// A request and a response as the handlers see them, free of any HTTP library.
+import TextFormats
+
+/// Header fields in the order they arrived; names are compared without regard to ASCII case.
+public struct APIHeaders: Hashable, Sendable {
+    public struct Field: Hashable, Sendable {
+        public var name: String
+        public var value: String
+        public init(name: String, value: String) {
+            self.name = name
+            self.value = value
+        }
+    }
+    public var fields: [Field]
+
+    public init(_ fields: [Field] = []) { self.fields = fields }
+    public init(_ pairs: [(String, String)]) { fields = pairs.map { Field(name: $0.0, value: $0.1) } }
+
+    /// The first field with this name. Setting replaces all fields of the name; nil removes them.
+    public subscript(name: String) -> String? {
+        get { fields.first { ASCII.equalIgnoringCase($0.name, name) }?.value }
+        set {
+            fields.removeAll { ASCII.equalIgnoringCase($0.name, name) }
+            if let newValue { fields.append(Field(name: name, value: newValue)) }
+        }
+    }
+
+    /// How many fields have this name.
+    public func count(_ name: String) -> Int { fields.count { ASCII.equalIgnoringCase($0.name, name) } }
+}
+
+public struct APIRequest: Sendable {
+    /// The largest body that is kept, as in v0.6.3.
+    public static let bodyBytesMax = 2_097_152
+
+    public var method: String
+    /// As received: percent-encoded, without query.
+    public var path: String
+    /// Without the question mark; nil when there was none.
+    public var rawQuery: String?
+    public var headers: APIHeaders
+    public var body: [UInt8]
+    /// The body was larger than `bodyBytesMax` and was not kept; `body` is empty. The handlers decide what
+    /// that means, because a wrong path or content type is reported first.
+    public var bodyExceedsLimit: Bool
+    /// nil for a request that came by no connection.
+    public var client: ClientPresence?
+    public var source = RequestSource()
+
+    public init(
+        method: String, path: String, rawQuery: String? = nil, headers: APIHeaders = APIHeaders(), body: [UInt8] = [],
+        bodyExceedsLimit: Bool = false
+    ) {
+        self.method = method
+        self.path = path
+        self.rawQuery = rawQuery
+        self.headers = headers
+        self.body = body
+        self.bodyExceedsLimit = bodyExceedsLimit
+    }
+}
+
+public struct APIResponse: Sendable {
+    /// HTTP status code.
+    public var status: Int
+    public var headers: APIHeaders
+    public var body: [UInt8]
+    /// Writes what follows `body`, as fast as the client reads. Its task is cancelled when the client leaves; when it
+    /// throws, the connection is closed without the end of the answer.
+    public var stream: (@Sendable (BodyWriter) async throws -> Void)?
+
+    public init(status: Int, headers: APIHeaders = APIHeaders(), body: [UInt8] = []) {
+        self.status = status
+        self.headers = headers
+        self.body = body
+    }
+
+    public static func json(_ status: Int, _ body: [UInt8]) -> APIResponse {
+        var response = APIResponse(status: status, body: body)
+        // Nearly every answer gets a few more fields.
+        response.headers.fields.reserveCapacity(5)
+        response.headers.fields.append(.init(name: "content-type", value: "application/json"))
+        return response
+    }
+    public static func text(_ status: Int, _ text: String) -> APIResponse {
+        APIResponse(
+            status: status, headers: APIHeaders([.init(name: "content-type", value: "text/plain; charset=utf-8")]),
+            body: Array(text.utf8))
+    }
+}

@@ -1,0 +1,200 @@
+/// Every route, tool and stream in the table of docs/security.md is asked with every kind of key.
+import Foundation
+import JSON
+import Testing
+
+@testable import API
+@testable import HTTPServer
+@testable import MCP
+@testable import StateMachine
+@testable import TestSupport
+
+struct DoorTableTests {
+    struct Door: CustomTestStringConvertible {
+        var name: String
+        var needs: String
+        var role: String? { Access.all.names.first { needs.contains("`\($0)`") } }
+        var testDescription: String { name }
+    }
+
+    static func doors() throws -> [Door] {
+        let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent().path
+        let page = try String(contentsOfFile: folder + "/../../../docs/security.md", encoding: .utf8)
+        return (page.splitOnce("| route | MCP |")?.after ?? "").split(separator: "\n").dropFirst(2).flatMap {
+            line -> [Door] in
+            let cells = line.components(separatedBy: "|")
+            let names = (cells[1] + cells[2]).components(separatedBy: "`").filter { $0.contains(where: \.isLetter) }
+            return names.map { Door(name: $0, needs: cells[3]) }
+        }
+    }
+
+    @Test func `the table has every route and tool once`() throws {
+        let all: [String] = Route.all.map(\.label) + Tool.all.map(\.name) + Array(Self.methods.keys) + ["POST /mcp"]
+        expectSame(try Self.doors().map(\.name).sorted(), all.sorted())
+    }
+
+    @Test(arguments: try doors())
+    func `a door opens to its right, and shows a key of another namespace nothing`(door: Door) async throws {
+        let (node, without) = (try await Self.world(hasVault: true), try await Self.world(hasVault: false))
+        let before = await Self.vault(node)
+        for key in [nil, "unknown", "revoked", "expired"] {
+            let answer = await Self.ask(door, node, by: key)
+            #expect(
+                door.needs.contains("nothing")
+                    ? answer.status == 200 : answer.text == #"{"error":"missing or invalid API key"}"#)
+        }
+        for isAimed in [true, false] {
+            let seen = await Self.ask(door, node, by: "other", isAimed: isAimed)
+            let usual = await Self.ask(door, without, by: "other", isAimed: isAimed)
+            expectSame("\(seen.status) \(seen.text)", "\(usual.status) \(usual.text)")
+        }
+        guard let role = door.role else { return expectSame(await Self.ask(door, node, by: "other").status, 200) }
+        let others = Access.roles.filter { !$0.value.implied.names.contains(role) }.map { "\($0.key):**" }
+        await node.grant("lacking", others.joined(separator: " "))
+        let refused = await Self.ask(door, node, by: "lacking")
+        #expect(refused.text.contains("no right"), "\(refused.text)")
+        if door.needs.contains("**") {
+            expectSame(await Self.ask(door, node, by: "other").text.contains("no right"), true)
+        }
+        expectSame(await Self.vault(node), before)
+
+        // This shows that the requests above were refused for their keys, and not for their form.
+        let places =
+            door.needs.contains("**")
+            ? ["**"] : role == "notify" ? ["_messages/owner"] : ["vault/**", "_registers/vault"]
+        await node.grant("owner", places.map { "\(role):\($0)" }.joined(separator: " "))
+        let served = await Self.ask(door, node, by: "owner")
+        let lacksPart =
+            ["no cluster", "embedder"].contains { served.text.contains($0) }
+            || (door.name.hasSuffix("peers") && served.status == 404)
+        let hasFailed = ["\"isError\"", "\"error\"", "\"errors\":[\""].contains { served.text.contains($0) }
+        #expect(lacksPart || (served.status < 300 && !hasFailed), "\(served.status) \(served.text)")
+    }
+
+    // MARK: Two stores that differ in the vault alone
+
+    private static func world(hasVault: Bool) async throws -> KeyedNode {
+        let (node, day) = (try await KeyedNode.closed(), KeyedNode.day)
+        await node.grant("other", "admin:vaul/**")
+        await node.grant("revoked", "admin:**")
+        await node.grant("expired", "admin:**", ",'ttl_secs':1")
+        await node.expect(200, "DELETE " + KeyedNode.path("revoked"), by: "root")
+        node.clock.advance(seconds: 1)
+        for agent in ["lacking", "owner"] {
+            await node.expect(201, "POST agents", "{'agent_id':'\(agent)','agent_type':'human'}", by: "root")
+        }
+        await node.expect(201, "POST /api/v2/signers", signer, by: "root")
+        await node.expect(200, "PUT /cluster/v1/registers/\(hasVault ? "vault" : "else")", "1", by: "root")
+        let rows = ["m1", "m2", "m3"].map { KeyedNode.row($0, in: "vault", ",'metadata':{'scope':'collective'}") }
+        let links = [("m1", "m2"), ("m0", "m1"), ("m2", "m0")].map {
+            "{'source_id':'\($0.0)','target_id':'\($0.1)','relation':'related_to','created_at':\(day)}"
+        }
+        let vault = """
+            ,\(rows.joined(separator: ","))],'links':[\(links.joined(separator: ","))],
+            'archived':[\(KeyedNode.row("gone", in: "vault", ",'archived_at':\(day),'archive_reason':'r'"))],
+            'aliases':[{'entity_id':'m1','alias':'lantern','created_at':\(day)}],
+            'standards':[{'namespace':'vault','standard_id':'m3','parent_namespace':'above','updated_at':\(day)}],
+            'subscriptions':[{'id':'hook','url':'http://localhost/_ns/x','events':'*','created_by':'owner',
+            'namespace_filter':'vault','created_at':\(day)}],
+            'pending':[{'id':'wish','action_type':'delete','memory_id':'m2','namespace':'vault','payload':{},
+            'requested_by':'x','requested_at':\(day),'status':'pending','approvals':[]}
+            """
+        let made = await node.expect(
+            200, "POST import", "{'memories':[\(KeyedNode.row("m0", in: "vaul"))\(hasVault ? vault : "")]}", by: "root")
+        expectSame(made["errors"], [])
+        // The position in the stream of changes is no secret, so both get the same one.
+        await node.grant("spare", "read:**")
+        return node
+    }
+
+    /// All rows but those that the key `other` may change.
+    private static func vault(_ node: KeyedNode) async -> [String] {
+        let lists = await node.expect(200, "GET export", by: "root").objectValue?.members ?? []
+        let rows: [String] = lists.flatMap { $0.value.arrayValue ?? [] }.map(\.text)
+        return rows.filter { !$0.contains("\"m0\"") && !$0.contains("\"vaul\"") }
+    }
+
+    // MARK: Requests
+
+    private static let signer = "{'agent_id':'owner','public_key':'\(KeyedNode.hash("any"))'}"
+    private static let link = "{'source_id':'m1','target_id':'m2','relation':'related_to'}"
+    private static let memory = "{'title':'title m1','content':'new','namespace':'vault'}"
+    private static let uris = "['memory://namespaces/vault','memory://standards/vault','memory://memories/m1']"
+
+    private static let methods: [String: String] = [
+        "resources/list": "", "resources/read": "'uri':'memory://memories/m1'",
+        "completion/complete": "'argument':{'name':'namespace','value':'v'}",
+        "subscriptions/listen": "'notifications':{'resourceSubscriptions':\(uris)}",
+        "mneme/updated": "'uris':\(uris),'after':0",
+    ]
+
+    /// By the last segment of the path.
+    private static let bodies: [String: String] = [
+        "memories": memory, "bulk": "[\(memory)]", "check_duplicate": memory, "m1": "{'content':'new'}", "links": link,
+        "invalidate": link, "query": link,
+        "recall": "{'context':'lantern vault'}",
+        "consolidate": "{'ids':['m1','m2'],'title':'s','summary':'s','namespace':'vault'}",
+        "forget": "{'pattern':'m1'}", "archive": "{'ids':['m1']}",
+        "entities": "{'canonical_name':'e','namespace':'vault'}",
+        "import": "{'memories':[\(KeyedNode.row("m1", in: "vault"))]}",
+        "agents": "{'agent_id':'owner','agent_type':'system'}", "signers": signer,
+        "subscriptions": "{'namespace':'vault'}", "namespaces": "{'namespace':'vault'}",
+        "start": "{'namespace':'vault'}",
+        "notify": "{'target_agent_id':'owner','title':'t','payload':'p'}",
+        "push": "{'sender_agent_id':'p','memories':[],'deletions':['m1']}",
+        "keys": KeyedNode.body("new", "read:**"), "access": "{'required':true}", "members": "{'address':'127.0.0.1:1'}",
+        "model": "{'name':'e5-small-v2','force':true}", "mcp": "{'jsonrpc':'2.0','id':1,'method':'ping'}",
+    ]
+
+    private static let arguments: [String: String] = [
+        "source_id": "'m1'", "target_id": "'m2'", "ids": "['m1','m2']", "relation": "'related_to'",
+        "namespace": "'vault'", "namespace_filter": "'vault'",
+        "agent_id": "'owner'", "target_agent_id": "'owner'", "agent_type": "'system'", "url": "'http://127.0.0.1:1/'",
+        "pattern": "'m1'",
+    ]
+
+    private static func id(for name: String) -> String {
+        let ids: KeyValuePairs<String, String> = [
+            "pending": "wish", "restore": "gone", "subscri": "hook", "webhooks": "hook", "{ns}": "vault",
+            "registers": "vault",
+            "signers": "owner", "members": "2", "digests": "links", "keys": String(KeyedNode.hash("spare").prefix(16)),
+        ]
+        return ids.first { name.contains($0.key) }?.value ?? "m1"
+    }
+
+    /// - Parameter isAimed: the request names the vault. Otherwise it names nothing, or the asker's own memory, which
+    ///   is linked to the vault and has the same prefix.
+    private static func ask(
+        _ door: Door, _ node: KeyedNode, by agent: String?, isAimed: Bool = true
+    ) async -> APIResponse {
+        func aimed(_ text: String) -> String {
+            isAimed ? text : text.replacing("memories/m1", with: "memories/m").replacing("m1", with: "m0")
+        }
+        if let parameters = methods[door.name] { return await node.rpc(door.name, aimed(parameters), by: agent) }
+        if let tool = Tool.named[door.name] {
+            let given = tool.properties.filter {
+                $0.isRequired || ["pattern", "summary"].contains($0.name) || (isAimed && $0.name.hasPrefix("namespace"))
+            }
+            let members = given.map {
+                "'\($0.name)':" + (arguments[$0.name] ?? "'\($0.name == "id" ? id(for: door.name) : "lantern")'")
+            }
+            return await node.rpc(
+                "tools/call", aimed("'name':'\(tool.name)','arguments':{\(members.joined(separator: ","))}"), by: agent)
+        }
+        let segments: [String] = door.name.split(separator: "/").map {
+            $0.hasPrefix("{") ? id(for: door.name) : String($0)
+        }
+        let (line, last) = (segments.joined(separator: "/"), segments.last ?? "")
+        let namespace = isAimed ? "namespace=vault" : ""
+        if line.hasPrefix("GET") {
+            let rest =
+                last == "audit" ? "" : "&q=lantern&context=lantern+vault&alias=lantern&source_id=m1&topic=title+m2"
+            return await node.ask(aimed("\(line)?\(namespace)\(rest)"), by: agent)
+        }
+        guard line.hasPrefix("DELETE"), last != "links" else {
+            return await node.ask(aimed(line), aimed(bodies[last] ?? "{}"), by: agent)
+        }
+        let query = last == "peers" ? "address=x" : door.name.contains("{") ? "" : namespace
+        return await node.ask(aimed("\(line)?\(query)"), by: agent)
+    }
+}

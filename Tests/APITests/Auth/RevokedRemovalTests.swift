@@ -1,0 +1,13 @@
+/// A key may be revoked between two steps of a removal.
+import Testing
+
+@testable import Operations
+@testable import TestSupport
+
+struct RevokedRemovalTests {
+    @Test func `the refusal says what was removed before it`() {
+        let refusal = OperationError(.notAdmitted)
+        #expect("\(refusal.after(removing: 6).reason)".contains("stopped after 6 memories"))
+        #expect("\(refusal.after(removing: 0).reason)" == "\(refusal.reason)")
+    }
+}

@@ -1,0 +1,49 @@
+/// The files of the console are in the executable, and are served without a key. `make console` tries them in a browser.
+import Foundation
+import HTTPServer
+import Testing
+
+@testable import TestSupport
+
+struct ConsoleRouteTests {
+    private static let folder =
+        URL(fileURLWithPath: #filePath).deletingLastPathComponent().path
+        + "/../../Sources/Server/Console/CConsolePage/page"
+
+    @Test func `a closed node serves every file of the page as it is, under a strict policy`() async throws {
+        let node = try await KeyedNode.closed()
+        let names = try FileManager.default.contentsOfDirectory(atPath: Self.folder).filter { !$0.hasPrefix(".") }
+        #expect(names.contains("index.html"))
+        for name in names {
+            let answer = await node.ask("GET /console/\(name)", by: nil)
+            let isSame = Data(answer.body) == FileManager.default.contents(atPath: "\(Self.folder)/\(name)")
+            #expect(answer.status == 200 && isSame, "is \(name) listed in console_page.c?")
+            #expect(answer.headers["content-type"] != "application/octet-stream")
+            let policy = try #require(answer.headers["content-security-policy"])
+            #expect(policy.hasPrefix("default-src 'none'") && !policy.contains("unsafe") && !policy.contains("*"))
+        }
+    }
+
+    @Test func `the page opens no way to anything else`() async throws {
+        let node = try await KeyedNode.closed()
+        await node.expect(200, "GET /console/", by: nil)
+        await node.expect(404, "GET /console/../api/v1/memories", by: nil)
+        await node.expect(405, "POST /console/", by: nil)
+        await node.expect(401, "GET /consoles", by: nil)
+        await node.expect(401, "GET memories", by: nil)
+        await node.with("host", "other.example").with("user-agent", "Mozilla/5.0").expect(403, "GET /console/", by: nil)
+    }
+
+    @Test func `a browser is led to the page, while for programs the root stays unknown`() async throws {
+        let node = try KeyedNode()
+        #expect(await node.ask("GET /console", by: nil).headers["location"] == "console/")
+        #expect(await node.with("accept", "text/html,*/*").ask("GET /", by: nil).headers["location"] == "console/")
+        await node.with("accept", "*/*").expect(404, "GET /", by: nil)
+    }
+
+    @Test func `a browser that has the page is not sent it again`() async throws {
+        let node = try KeyedNode()
+        let tag = try #require(await node.ask("GET /console/", by: nil).headers["etag"])
+        await node.with("if-none-match", tag).expect(304, "GET /console/", by: nil)
+    }
+}

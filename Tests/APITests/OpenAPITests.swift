@@ -1,0 +1,47 @@
+/// The OpenAPI document describes every route and every field that a route reads, and docs/ holds a current copy.
+import Foundation
+import JSON
+import Testing
+
+@testable import API
+@testable import HTTPServer
+@testable import TestSupport
+
+struct OpenAPITests {
+    private static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().path + "/../../"
+
+    @Test func `every route has one description in Sources/Server/API/OpenAPI, under a name of its own`() {
+        let described = RouteDescription.groups.flatMap(\.value)
+        let (labels, routes) = (described.map(\.label), Route.all.map(\.label) + ["POST /mcp"])
+        #expect(Set(routes).subtracting(labels) == [])
+        #expect(Set(labels).subtracting(routes) == [])
+        #expect(Set(labels).count == described.count && Set(described.map(\.name)).count == described.count)
+    }
+
+    @Test func `a route without a description is listed all the same`() {
+        let document = OpenAPIDocument.json(of: [Route("PUT", "/new/{id}", .write, { _ in APIResponse(status: 200) })])
+        let operation = document["paths"]?["/new/{id}"]?["put"]
+        #expect(operation?["x-mneme-roles"] == ["write"])
+        #expect(operation?["parameters"]?.arrayValue?.first?["name"] == "id")
+    }
+
+    @Test func `every field that a handler reads by name is in the document`() throws {
+        // These are other spellings of described fields, for the SDKs of v0.6.3.
+        let aliases: Set<Substring> = ["body", "callback_url"]
+        let document = String(decoding: OpenAPIDocument.bytes, as: UTF8.self)
+        var names: Set<Substring> = []
+        for file in try FileManager.default.subpathsOfDirectory(atPath: Self.root + "Sources/Server/API")
+        where file.hasSuffix("Routes.swift") {
+            let source = try String(contentsOfFile: Self.root + "Sources/Server/API/" + file, encoding: .utf8)
+            names.formUnion(source.matches(of: #/(?:query|fields)\.\w+\("(\w+)"/#).map(\.output.1))
+        }
+        #expect(names.contains("budget_tokens"))
+        #expect(names.subtracting(aliases).filter { !document.contains("\"\($0)\"") } == [])
+    }
+
+    @Test func `the copy in docs is what a node serves`() async throws {
+        let kept = try JSONValue.parse(Array(Data(contentsOf: URL(fileURLWithPath: Self.root + "docs/openapi.json"))))
+        let isCurrent = try await Contract().send("GET", "/api/v2/openapi.json").json == kept
+        #expect(isCurrent, "make openapi writes docs/openapi.json anew")
+    }
+}

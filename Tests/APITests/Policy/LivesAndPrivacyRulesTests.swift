@@ -1,0 +1,159 @@
+/// A life that somebody set is theirs, and so are their private memories, their name and their idempotency keys.
+import JSON
+import StateMachine
+import Testing
+
+@testable import TestSupport
+
+@Suite struct LivesAndPrivacyRulesTests {
+    private let node: RulesNode
+    init() throws { node = try RulesNode() }
+
+    @Test func `recalls leave a set life alone and still promote a usual one`() async throws {
+        try await node.store("minute", "'ttl_secs':60")
+        try await node.store("year", "'expires_at':'2099-01-01T00:00:00Z'")
+        try await node.govern("late", "'write':'approve'")
+        let request = try await node.store("approved", in: "late", "'ttl_secs':90")
+        try await node.expect(200, "POST pending/\(request)/approve")
+        let ends = try await node.get("memories").column("expires_at")
+        let usual = try await node.store("usual")
+        for _ in 0..<6 { try await node.ask("GET recall?context=lantern") }
+        expectSame(ends.count, 3)
+        expectSame(try await node.get("memories").column("expires_at"), ends)
+        expectSame(try await node.get("memories/\(usual)")["tier"], "long")
+    }
+
+    @Test func `the first write of a new cluster does not miss the rules`() async throws {
+        let new = try RulesNode(isLocal: true, featureLevel: 0)
+        let service = new.contract.service
+        service.interpose {
+            Task {
+                try await Task.sleep(for: .milliseconds(20))
+                try service.raise(to: FeatureLevel.rules)
+            }
+        }
+        try await new.store("t", "'ttl_secs':60")
+        expectSame(service.submitted.last?.terms?.setLives.count, 1)
+    }
+
+    @Test func `storing a text again keeps the end that was set`() async throws {
+        for life in ["'ttl_secs':60", "'ttl_secs':9999999", "'ttl_secs':60,'tier':'long'"] {
+            let id = try await node.store("t\(life.count)", life)
+            let end = try await node.get("memories/\(id)")["expires_at"]
+            try await node.store("t\(life.count)", text: "again")
+            expectSame(try await node.get("memories/\(id)")["expires_at"], end)
+        }
+    }
+
+    @Test func `a raised tier brings its life`() async throws {
+        let id = try await node.store("t", "'tier':'short'")
+        let short = try await node.get("memories/\(id)")["expires_at"]?.stringValue ?? ""
+        let mid = try await node.expect(200, "PUT memories/\(id)", "{'tier':'mid'}")["expires_at"]?.stringValue ?? ""
+        expectSame(mid > short, true)
+        expectSame(try await node.expect(200, "PUT memories/\(id)", "{'tier':'long'}")["expires_at"], nil)
+    }
+
+    @Test func `an end that is only sent back is not set`() async throws {
+        let id = try await node.store("t")
+        let end = try await node.get("memories/\(id)")["expires_at"]?.text ?? ""
+        let raised = try await node.expect(200, "PUT memories/\(id)", "{'tier':'long','expires_at':\(end)}")
+        expectSame(raised["expires_at"], nil)
+    }
+
+    @Test func `an expired memory holds no title`() async throws {
+        let (first, second, third) = (
+            try await node.store("a"), try await node.store("b"), try await node.store("back")
+        )
+        try await node.expect(200, "POST archive", "{'ids':['\(third)']}")
+        for title in ["renamed", "summary", "entity", "back"] {
+            let id = try await node.store(title)
+            try await node.expect(200, "PUT memories/\(id)", "{'expires_at':'2001-01-01T00:00:00Z'}")
+        }
+        try await node.expect(200, "PUT memories/\(first)", "{'title':'renamed'}")
+        let body = "{'ids':['\(first)','\(second)'],'title':'summary','summary':'s','namespace':'notes'}"
+        try await node.expect(201, "POST consolidate", body)
+        try await node.expect(201, "POST entities", "{'canonical_name':'entity','namespace':'notes'}")
+        try await node.expect(200, "POST archive/\(third)/restore")
+    }
+
+    @Test func `a summary has the narrowest scope and all origins of its sources`() async throws {
+        var id = try await node.store("secret", by: "ada")
+        for author in ["bob", "cyd"] {
+            let open = try await node.store("open", "'scope':'collective'", by: author)
+            let body = "{'ids':['\(id)','\(open)'],'title':'\(author)','summary':'s'}"
+            id = try await node.expect(201, "POST consolidate", body, by: "ada")["id"]?.stringValue ?? ""
+        }
+        let metadata = try await node.get("memories/\(id)")["metadata"]
+        expectSame(metadata?["scope"], "private")
+        expectSame(metadata?["consolidated_from_agents"], ["ada", "cyd", "bob"])
+        expectSame(metadata?["derived_from"]?.arrayValue?.count, 4)
+        expectSame(try await node.get("archive")["count"], 4)
+    }
+
+    @Test func `no door shows what is not visible from the position`() async throws {
+        let open = try await node.store("open", in: "a/eve", "'scope':'collective'")
+        let hidden = try await node.store("plan", in: "a/secret")
+        let gone = try await node.store("gone", in: "a/secret")
+        try await node.expect(200, "POST archive", "{'ids':['\(gone)']}")
+        try await node.expect(201, "POST links", node.link(open, hidden))
+        try await node.expect(201, "POST entities", "{'canonical_name':'e','namespace':'a/secret','aliases':['e']}")
+        try await node.govern("a/secret", "'write':'any','promote':'approve'")
+        try await node.expect(202, "POST memories/\(hidden)/promote")
+        func shows(_ body: JSONValue) -> Bool { body.text.contains("secret") || body.text.contains(hidden) }
+        let reads = [
+            "memories?", "memories/\(hidden)?", "memories/\(hidden.prefix(8))?", "memories/\(open)?", "links/\(open)?",
+            "kg/timeline?source_id=\(open)&", "contradictions?topic=plan&", "entities/by_alias?alias=e&", "archive?",
+            "archive/stats?", "stats?", "namespaces?", "taxonomy?", "pending?", "export?", "search?q=lantern&",
+        ]
+        for path in reads {
+            let (own, other) = (
+                try await node.get(path + "as_agent=a/secret"), try await node.get(path + "as_agent=a/eve")
+            )
+            #expect(shows(own) && !shows(other), "\(path)")
+        }
+        for path in ["kg/query", "session/start"] {
+            let body = try await node.expect(200, "POST \(path)", "{'source_id':'\(open)','as_agent':'a/eve'}")
+            expectSame(shows(body), false)
+        }
+        let hinted = "{'title':'plan B','content':'c','namespace':'a/secret','as_agent':'a/eve'}"
+        expectSame(try await node.expect(201, "POST memories", hinted)["potential_contradictions"], nil)
+        try await node.expect(404, "PUT memories/\(hidden)", "{'priority':1,'as_agent':'a/eve'}")
+        try await node.expect(400, "GET memories?as_agent=a//b")
+    }
+
+    @Test func `visibility is exact in case and holds in a flat namespace`() async throws {
+        try await node.store("upper", in: "ACME/eng/x", "'scope':'team'")
+        try await node.store("lower", in: "acme/eng/x", "'scope':'team'")
+        try await node.store("flat", in: "flat", "'scope':'team'")
+        for door in ["search?q=lantern", "recall?context=lantern"] {
+            expectSame(try await node.get("\(door)&as_agent=acme/eng/y").column(), ["lower"])
+            expectSame(try await node.get("\(door)&as_agent=flat").column(), ["flat"])
+        }
+    }
+
+    @Test func `writing over another author is judged as deleting and names the writer`() async throws {
+        let id = try await node.store("t", by: "alice")
+        try await node.store("t", text: "changed", by: "bob")
+        expectSame(try await node.get("memories/\(id)")["metadata"], ["agent_id": "alice", "updated_by": "bob"])
+        try await node.govern("notes", "'write':'any','delete':'owner'")
+        try await node.expect(403, "POST memories", "{'title':'t','content':'x','namespace':'notes'}", by: "mallory")
+        try await node.expect(403, "PUT memories/\(id)", "{'content':'x'}", by: "mallory")
+        let own = try await node.expect(200, "PUT memories/\(id)", "{'content':'mine'}", by: "alice")
+        expectSame(own["metadata"], ["agent_id": "alice"])
+    }
+
+    @Test func `an idempotency key belongs to its caller and to its condition`() async throws {
+        for name in ["ada", "bob"] { try await node.ask("POST agents", "{'agent_id':'\(name)','agent_type':'human'}") }
+        let id = try await node.store("t")
+        try await node.govern("law", "'write':'approve','approver':{'consensus':2}")
+        let vote = "POST pending/\(try await node.store("t", in: "law"))/approve"
+        try await node.expect(403, vote, by: "eve", key: "k")
+        try await node.expect(202, vote, by: "ada", key: "k")
+        for _ in 0..<2 { try await node.expect(200, vote, by: "bob", key: "k") }
+        expectSame(try await node.ask("DELETE memories/\(id)", key: "d", version: 900).status, 409)
+        expectSame(try await node.ask("DELETE memories/\(id)", key: "d", version: 901).status, 422)
+        for process in ["host:h:pid-1-0a", "host:h:pid-2-0b"] {
+            try await node.expect(200, "DELETE memories/\(id)", by: process, key: "again")
+        }
+    }
+}

@@ -1,0 +1,63 @@
+/// What is exported can be imported, and is then all there.
+import JSON
+import Testing
+
+@testable import TestSupport
+
+@Suite struct MovingRulesTests {
+    private let node: RulesNode
+    init() throws { node = try RulesNode() }
+
+    @Test func `an export brings everything into an empty node`() async throws {
+        let (first, second) = (try await node.store("a", "'ttl_secs':900"), try await node.store("b"))
+        let gone = try await node.store("gone")
+        for door in ["links", "kg/invalidate", "links", "kg/invalidate"] {
+            try await node.ask("POST \(door)", node.link(first, second))
+            node.contract.clock.advance(seconds: 1)
+        }
+        try await node.expect(201, "POST links", node.link(first, gone))
+        try await node.expect(200, "POST archive", "{'ids':['\(gone)']}")
+        try await node.expect(201, "POST entities", "{'canonical_name':'e','namespace':'notes','aliases':['E']}")
+        try await node.expect(201, "POST subscriptions", "{'namespace':'notes','secret':'s'}", by: "ada")
+        try await node.govern("notes", "'write':'approve'")
+        try await node.store("earlier", by: "eve")
+        let request = try await node.store("waits", "'ttl_secs':60", by: "eve")
+        let (file, new) = (try await node.get("export"), try RulesNode(isLocal: true))
+        for _ in 0..<2 { expectSame(try await new.expect(200, "POST import", file.text)["errors"], []) }
+        let again = try await new.get("export")
+        let lists =
+            "memories links aliases archived pending subscriptions set_lives archived_links link_history standards"
+        for name in lists.split(separator: " ").map(String.init) {
+            #expect(file[name]?.arrayValue?.isEmpty == false, "\(name)")
+            expectSame(again[name]?.text, file[name]?.text)
+        }
+        try await new.expect(403, "DELETE namespaces/notes/standard")
+        try await new.expect(200, "POST pending/\(request)/approve", by: "sam")
+        try await new.expect(200, "POST archive/\(gone)/restore", by: "sam")
+        expectSame(try await new.get("links/\(gone)").column("source_id", of: "links"), [first])
+        try await new.expect(400, "POST import", "{'memories':[],'format_version':3}")
+    }
+
+    @Test func `a summary has no more tags than any memory may have`() async throws {
+        var ids: [String] = []
+        for name in ["a", "b"] {
+            let tags = (0..<30).map { "'\(name)\($0)'" }.joined(separator: ",")
+            ids.append(try await node.store(name, "'tags':[\(tags)]"))
+        }
+        let body = "{'ids':['\(ids[0])','\(ids[1])'],'title':'s','summary':'s'}"
+        expectSame(try await node.expect(400, "POST consolidate", body)["error"]?.stringValue?.contains("max 50"), true)
+        expectSame(try await node.get("memories").column(), ["a", "b"])
+    }
+
+    @Test func `an entity stays one and an alias of two names both`() async throws {
+        let entity = "{'canonical_name':'Ada','namespace':'notes','aliases':['A']}"
+        try await node.expect(201, "POST entities", entity)
+        let id = try await node.store("Ada")
+        let changed = try await node.expect(200, "PUT memories/\(id)", "{'metadata':{'born':1815}}")
+        expectSame(changed["metadata"]?["kind"], "entity")
+        try await node.expect(200, "POST entities", entity)
+        try await node.expect(201, "POST entities", "{'canonical_name':'Alan','namespace':'notes','aliases':['A']}")
+        expectSame(
+            try await node.get("entities/by_alias?alias=A").column("canonical_name", of: "entities"), ["Ada", "Alan"])
+    }
+}

@@ -1,0 +1,78 @@
+/// Policies hold on the side ways to a memory, and do not lock out clients that have no lasting name.
+import JSON
+import Testing
+
+@testable import TestSupport
+
+struct OwnersRulesTests {
+    @Test(arguments: ["ai:editor@host:pid-", "host:laptop:pid-"])
+    func `the next run of a client changes its memories and its policy`(_ client: String) async throws {
+        let node = try RulesNode()
+        try await node.expect(
+            201, "POST namespaces", "{'namespace':'notes','governance':{'write':'any'}}", by: client + "1")
+        let id = try await node.store("mine", by: client + "1")
+        try await node.expect(403, "PUT memories/\(id)", "{'content':'x'}", by: "ai:other@host:pid-1")
+        try await node.expect(200, "PUT memories/\(id)", "{'content':'x'}", by: client + "2")
+        try await node.store("mine", by: client + "3")
+        try await node.expect(200, "POST forget", "{'namespace':'notes'}", by: client + "4")
+        try await node.expect(200, "DELETE namespaces?namespace=notes", by: client + "5")
+    }
+
+    @Test func `what nobody owns is forgotten by the nameless and by keepers`() async throws {
+        let node = try RulesNode()
+        try await node.govern("notes", "'write':'any'")
+        for agent in [nil, "sam"] {
+            let id = try await node.store("unowned")
+            let refusal = try await node.expect(403, "POST forget", "{'namespace':'notes'}", by: "mallory")
+            #expect(refusal.text.contains(id))
+            expectSame(try await node.expect(200, "POST forget", "{'namespace':'notes'}", by: agent)["deleted"], 1)
+        }
+    }
+
+    @Test func `rows of a bulk store have their author where a policy asks for one`() async throws {
+        let (node, row) = (try RulesNode(), "{'title':'t','content':'c','namespace':'notes'}")
+        try await node.govern("notes", "'write':'any'")
+        try await node.expect(200, "POST memories/bulk", "[\(row)]", by: "alice")
+        try await node.expect(403, "POST memories", row, by: "mallory")
+        let id = try await node.store("t", "'agent_id':'alice'")
+        try await node.expect(200, "PUT memories/\(id)", "{'content':'d','agent_id':'alice'}")
+    }
+
+    @Test func `storing a title again neither ends nor promotes it without the approval that this needs`() async throws
+    {
+        let node = try RulesNode()
+        try await node.govern("notes", "'write':'any','delete':'approve','promote':'approve'")
+        try await node.store("t", by: "alice")
+        for more in ["'ttl_secs':1", "'tier':'long'"] {
+            try await node.expect(
+                202, "POST memories", "{'title':'t','content':'c','namespace':'notes',\(more)}", by: "alice")
+        }
+    }
+
+    @Test func `a policy without a keeper may be set again as it is, and its refusal says the way out`() async throws {
+        let node = try RulesNode()
+        try await node.expect(201, "POST namespaces", "{'namespace':'notes','governance':{'write':'approve'}}")
+        try await node.govern("notes", "'write':'approve'")
+        let refusal = try await node.expect(403, "DELETE namespaces?namespace=notes", by: "sam")
+        #expect(refusal.text.contains("clear it without a name"))
+    }
+
+    @Test func `a link outlives a dry run and a relation of null`() async throws {
+        let node = try RulesNode()
+        let link = try await node.link(node.store("a"), node.store("b"))
+        try await node.expect(201, "POST links", link)
+        try await node.expect(400, "POST kg/invalidate?dry_run=true", link)
+        try await node.expect(400, "DELETE links", link.replacing("'related_to'", with: "null"))
+    }
+
+    @Test func `a busy neighbour silences no hint in other scripts`() async throws {
+        let node = try RulesNode()
+        let ids = try await [node.store("数据库选择"), node.store("Überblick")]
+        try await node.fill(1_100, in: "other", title: "数据库 überblick")
+        for (id, title) in zip(ids, ["数据库引擎", "überblick neu"]) {
+            let stored = try await node.expect(
+                201, "POST memories", "{'title':'\(title)','content':'c','namespace':'notes'}")
+            expectSame(stored["potential_contradictions"], [.string(id)])
+        }
+    }
+}

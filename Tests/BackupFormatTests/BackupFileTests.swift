@@ -1,0 +1,99 @@
+/// The file of a backup: whatever is done to its bytes, the decoder notices.
+import JSON
+import RaftCore
+import Testing
+
+@testable import BackupFormat
+
+struct BackupFileTests {
+    private struct Sample {
+        var manifest = BackupManifest()
+        var state: [UInt8]
+        var bytes: [UInt8] = []
+
+        init(stateBytes: Int) throws {
+            state = (0..<stateBytes).map { UInt8(truncatingIfNeeded: $0 &* 31) }
+            let hash = try RunningSHA256()
+            try hash.add(state[...])
+            (manifest.clusterName, manifest.createdSeconds, manifest.index) = ("prod \"ü\"", 1_800_000_000, 42)
+            (manifest.stateBytes, manifest.stateSHA256) = (stateBytes, try hash.finish())
+            manifest.tables = [.init(name: "memories", rows: 3, digest: "00ff")]
+            let frame = try BackupFrame(manifest)
+            bytes = frame.head + state + frame.tail
+        }
+    }
+
+    @discardableResult
+    private func decode(
+        _ bytes: some Collection<UInt8>, pieceBytes: () -> Int = { .max }
+    ) throws(BackupError) -> (manifest: BackupManifest, state: [UInt8]) {
+        var (decoder, rest, state) = (try BackupDecoder(), Array(bytes)[...], [UInt8]())
+        while !rest.isEmpty {
+            let piece = rest.prefix(pieceBytes())
+            state += try decoder.take(piece)
+            rest = rest.dropFirst(piece.count)
+        }
+        return (try decoder.finish(), state)
+    }
+
+    @Test(arguments: [0, 1, 511, 512, 4_096])
+    func `a backup reads the same in pieces of any size`(stateBytes: Int) throws {
+        let sample = try Sample(stateBytes: stateBytes)
+        var random = SplitMix64(seed: UInt64(stateBytes))
+        for pieceBytesMax: UInt64 in [1, 7, 512, 700, 10_000] {
+            let found = try decode(sample.bytes) { Int(random.next() % pieceBytesMax) + 1 }
+            #expect(found.manifest == sample.manifest && found.state == sample.state)
+        }
+    }
+
+    @Test func `every backup that is cut short is called so`() throws {
+        let bytes = try Sample(stateBytes: 100).bytes
+        for count in bytes.indices {
+            let error = #expect(throws: BackupError.self) { try decode(bytes[..<count]) }
+            guard case .truncated(count, _)? = error else { return #expect(error == nil, "at \(count) bytes") }
+        }
+    }
+
+    @Test func `a flipped bit is noticed in every byte, and so is a byte too many`() throws {
+        let bytes = try Sample(stateBytes: 100).bytes
+        var random = SplitMix64(seed: 1)
+        for place in bytes.indices {
+            var damaged = bytes
+            damaged[place] ^= 1 << (random.next() % 8)
+            #expect(throws: BackupError.self, "byte \(place)") { try decode(damaged) }
+        }
+        #expect(throws: BackupError.damaged("it goes on after its end at byte \(bytes.count)")) {
+            try decode(bytes + [0])
+        }
+    }
+
+    @Test func `fields of a later build are passed over, and a later format is refused`() throws {
+        let sample = try Sample(stateBytes: 10)
+        func file(with name: String) throws -> [UInt8] {
+            var document = sample.manifest.document
+            document[name] = 2
+            let frame = try BackupFrame(sample.manifest, written: JSONValue.object(document).encoded())
+            return frame.head + sample.state + frame.tail
+        }
+        #expect(try decode(file(with: "novelty")).manifest == sample.manifest)
+        #expect(throws: BackupError.laterFormat(2)) { try decode(file(with: "format")) }
+    }
+
+    @Test func `other files are told apart, with the command that takes them`() {
+        let files: [([UInt8], String)] = [
+            ([0x1f, 0x8b, 8], "gzip -dc"), (Array("SQLite format 3\0".utf8), "mneme import"),
+            (Array(#"{"memories":[]}"#.utf8), "mneme import"), (Array(#"{"error":"no"}"#.utf8), "error message"),
+            (TarHeader.encode(name: "log/meta", bytes: 0, seconds: 0), "unpack it"),
+        ]
+        for (bytes, advice) in files {
+            let error = #expect(throws: BackupError.self) { try decode(bytes) }
+            #expect(error?.description.contains(advice) == true, "\(advice)")
+        }
+    }
+
+    @Test func `a size from 8 GiB on is written in base 256`() {
+        func field(_ bytes: Int) -> [UInt8] { Array(TarHeader.encode(name: "a", bytes: bytes, seconds: 0)[124..<136]) }
+        #expect(field((8 << 30) - 1) == Array("77777777777\0".utf8))
+        #expect(field((8 << 30) + 5) == [0x80, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 5])
+    }
+}

@@ -1,0 +1,202 @@
+/// Clients that leave, stop halfway, send garbage or do not read, and answers that are streams or files.
+import Foundation
+import NIOCore
+import Synchronization
+import Testing
+
+@testable import HTTPServer
+@testable import TestSupport
+
+@Suite(.serialized) struct ConnectionTests {
+    private static let get = "GET / HTTP/1.1\r\nHost: x\r\n\r\n"
+    private static let megabyte = [UInt8](repeating: UInt8(ascii: "x"), count: 1 << 20)
+    private static let plain: HTTPServer.Handler = { _ in .text(200, "done") }
+
+    private static func streaming(_ stream: @escaping @Sendable (BodyWriter) async throws -> Void) -> HTTPServer.Handler
+    {
+        { _ in
+            var response = APIResponse(status: 200)
+            response.stream = stream
+            return response
+        }
+    }
+
+    @Test func `a client that has stopped sending gets its whole answers`() async throws {
+        let (released, release) = AsyncStream.makeStream(of: Void.self)
+        let handler: HTTPServer.Handler = { _ in
+            for await _ in released {}
+            return .text(200, "done")
+        }
+        try await withListener(handler: handler) { port, _ in
+            let client = try await HeldClient(port: port, Self.get + Self.get)
+            try await client.channel.close(mode: .output).get()
+            // The listener has seen the end of that input when it has answered a later client.
+            _ = try await RawClient.exchange(port: port, answers: 1, ["garbage\r\n\r\n"])
+            release.finish()
+            let answers = try await client.readToEnd().components(separatedBy: "done")
+            #expect(answers.map { $0.prefix(17) } == [answers[0].prefix(17), answers[0].prefix(17), ""])
+            #expect(answers[0].hasPrefix("HTTP/1.1 200 OK\r\n"))
+        }
+    }
+
+    @Test func `a handler learns that its client has hung up`() async throws {
+        let (released, release) = AsyncStream.makeStream(of: Void.self)
+        let seen = Mutex<ClientPresence?>(nil)
+        let handler: HTTPServer.Handler = { request in
+            seen.withLock { $0 = request.client }
+            for await _ in released {}
+            return APIResponse(status: 204)
+        }
+        try await withListener(handler: handler) { port, _ in
+            let client = try await HeldClient(port: port)
+            defer { release.finish() }
+            try await waitUntil("the request arrives") { seen.withLock { $0?.hasLeft == false } }
+            client.leave()
+            try await waitUntil("the client is known to be gone") { seen.withLock { $0?.hasLeft == true } }
+        }
+    }
+
+    @Test(arguments: [
+        "Content-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
+        "Content-Length: 1\r\nContent-Length: 2\r\n\r\nab",
+        "Content-Length: -1\r\n\r\n", "Transfer-Encoding: chunked\r\n\r\nzz\r\n", "Transfer-Encoding: gzip\r\n\r\n",
+    ])
+    func `a framing that could be read in two ways is 400 in its turn, and ends the connection`(
+        rest: String
+    ) async throws {
+        try await withListener(handler: Self.plain) { port, _ in
+            let bytes = Self.get + "POST / HTTP/1.1\r\nHost: x\r\n" + rest + Self.get
+            let answers = try await RawClient.exchange(port: port, answers: 3, [bytes])
+            #expect(answers.map(\.status) == [200, 400])
+        }
+    }
+
+    @Test func `a long pipeline is answered whole and in order, across its pauses`() async throws {
+        try await withListener(handler: { .text(200, $0.path) }) { port, _ in
+            let paths = (0..<100).map { "/\($0)" }
+            let requests = paths.map { "GET \($0) HTTP/1.1\r\nHost: x\r\n\r\n" }.joined()
+            let answers = try await RawClient.exchange(port: port, answers: paths.count, [requests])
+            #expect(answers.map(\.body) == paths)
+        }
+    }
+
+    @Test func `an offer of another protocol is answered, and the client is told to connect anew`() async throws {
+        try await withListener(handler: { .json(200, $0.body) }) { port, _ in
+            let offer =
+                "POST / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: h2c\r\nContent-Length: 2\r\n\r\n{}"
+            let answers = try await RawClient.exchange(port: port, answers: 2, [offer])
+            #expect(answers.map(\.body) == ["{}"] && answers.first?.header("connection") == "close")
+        }
+    }
+
+    @Test func `text in a header of an answer cannot begin another header`() async throws {
+        try await withListener(handler: { _ in APIResponse(status: 200, headers: APIHeaders([("a", "1\r\nb: 2")])) }) {
+            port, _ in
+            let answer = try #require(try await RawClient.exchange(port: port, answers: 1, [Self.get]).first)
+            #expect(answer.header("a") == "1  b: 2" && answer.header("b") == nil)
+        }
+    }
+
+    @Test(arguments: [
+        ("GET / HTTP/1.1", false, "2\r\nab\r\n1\r\nc\r\n0\r\n\r\n"), ("GET / HTTP/1.1", true, "2\r\nab\r\n1\r\nc\r\n"),
+        ("GET / HTTP/1.0", false, "abc"), ("HEAD / HTTP/1.1", false, ""),
+    ])
+    func `a stream is framed for its request, and lacks its end when it fails`(
+        line: String, fails: Bool, body: String
+    ) async throws {
+        let handler = Self.streaming { writer in
+            for piece in ["ab", "", "c"] { try await writer.write(Array(piece.utf8)) }
+            if fails { throw CancellationError() }
+        }
+        try await withListener(handler: handler) { port, _ in
+            let text = try await HeldClient(port: port, line + "\r\nHost: x\r\nConnection: close\r\n\r\n").readToEnd()
+            #expect(text.splitOnce("\r\n\r\n")?.after == body)
+        }
+    }
+
+    @Test func `a stream is made no faster than it is read, and a client that never reads is ended`() async throws {
+        var options = HTTPServerOptions()
+        options.sendTimeoutSeconds = 1
+        let progress = Mutex((megabytes: 0, hasEnded: false))
+        let handler = Self.streaming { writer in
+            defer { progress.withLock { $0.hasEnded = true } }
+            for _ in 0..<500 {
+                try await writer.write(Self.megabyte)
+                progress.withLock { $0.megabytes += 1 }
+            }
+        }
+        try await withListener(options: options, handler: handler) { port, server in
+            let client = try await HeldClient(port: port)
+            defer { client.leave() }
+            try await waitUntil("the stream ends") { progress.withLock { $0.hasEnded } }
+            #expect(progress.withLock { $0.megabytes } < 64)
+            try await waitUntil("nothing is left") { try await server.load() == (0, 0) }
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `answers that nobody reads take bounded memory, and give way once they have stalled`(
+        isStalled: Bool
+    ) async throws {
+        var options = HTTPServerOptions()
+        (options.heldBytesMax, options.stallMilliseconds) = (100 << 20, isStalled ? 0 : 600_000)
+        let large = [UInt8](repeating: UInt8(ascii: "x"), count: 64 << 20)
+        try await withListener(options: options, handler: { _ in APIResponse(status: 200, body: large) }) {
+            port, server in
+            let silent = try await HeldClient(port: port)
+            defer { silent.leave() }
+            try await waitUntil("the first answer is held") { try await server.load().heldBytes > large.count }
+            try await waitUntil("the second client is served or refused") {
+                let text = try await HeldClient(port: port).readToEnd()
+                return isStalled ? text.utf8.count > large.count : text.hasPrefix("HTTP/1.1 503")
+            }
+            let isWhole = try await silent.readToEnd().utf8.count > large.count
+            #expect(isWhole == !isStalled)
+        }
+    }
+
+    @Test func `connections that say nothing or half a request leave nothing behind, and hold up no stop`() async throws
+    {
+        try await withListener(handler: Self.plain) { port, server in
+            for round in 0..<200 { try await HeldClient(port: port, String(Self.get.prefix(round % 20))).leave() }
+            let silent = try await HeldClient(port: port, "")
+            _ = try await HeldClient(port: port).readToEnd()
+            try await waitUntil("only the silent one is left") { try await server.load().connections == 1 }
+            async let stopped: Void = server.stop()
+            #expect(try await silent.readToEnd().isEmpty)
+            try await stopped
+        }
+    }
+
+    @Test func `a listener that is cancelled while clients connect ends with all of them`() async throws {
+        for _ in 0..<20 {
+            let (ports, bound) = AsyncStream.makeStream(of: Int.self)
+            let server = HTTPServer(host: "127.0.0.1", port: 0, onBound: { bound.yield($0) }, handler: Self.plain)
+            let running = Task { try await server.run() }
+            let port = try #require(await ports.first { _ in true })
+            var clients: [HeldClient] = []
+            for _ in 0..<10 { clients.append(try await HeldClient(port: port, Self.get)) }
+            running.cancel()
+            try await running.value
+            for client in clients { _ = try await client.readToEnd() }
+        }
+    }
+
+    @Test func `a static file has its type, is not sent twice, and no other path finds one`() async throws {
+        let files = StaticFiles(["/console/index.html": Array("<p>".utf8)])
+        try await withListener(handler: { files.respond(to: $0) ?? APIResponse(status: 404) }) { port, _ in
+            func ask(_ line: String, _ header: String = "") async throws -> RawClient.Answer {
+                try #require(
+                    try await RawClient.exchange(
+                        port: port, answers: 1, ["\(line) HTTP/1.1\r\nHost: x\r\n\(header)\r\n"]
+                    ).first)
+            }
+            let page = try await ask("GET /console/")
+            #expect(page.body == "<p>" && page.header("content-type") == "text/html; charset=utf-8")
+            #expect(try await ask("GET /console/", "If-None-Match: W/\(page.header("etag") ?? "")\r\n").status == 304)
+            #expect(try await ask("GET /console/", "If-None-Match: \"other\"\r\n").status == 200)
+            #expect(try await ask("GET /console/../console/index.html").status == 404)
+            #expect(try await ask("PUT /console/").status == 405)
+        }
+    }
+}

@@ -1,0 +1,142 @@
+/// Verdicts on histories of other harnesses: whole ones, and such that lack a part.
+
+import JSON
+import Testing
+
+@testable import HistoryCheckers
+
+@Suite struct ForeignHistoryTests {
+    private func judge(_ text: String, by judging: ([Call]) -> Judgement) throws -> Judgement {
+        let judgements = try HistoryImport.read(Array(text.utf8)).judgeForeign { [judging($0)] }
+        return try #require(judgements.first)
+    }
+    private func lists(_ text: String) throws -> Judgement { try judge(text) { ListAppendJudge.judge($0) } }
+    /// - Parameter value: what they held at first; nil when nobody says.
+    private func registers(_ text: String, from value: JSONValue? = nil) throws -> Judgement {
+        try judge(text) { calls in
+            guard let value else { return RegisterJudge.judgeFromUnknownValue(calls) }
+            return RegisterJudge.judge(calls, initialValue: value)
+        }
+    }
+
+    @Test("a last line without its end counts, and what a longer one would explain is unknown")
+    func lastLine() throws {
+        let begun = """
+            0 :invoke :write 1
+            0 :ok :write 1
+            0 :invoke :write 2
+            0 :ok :write 2
+            1 :invoke :read nil
+            1 :ok :read 2
+            1 :invoke :read nil
+
+            """
+        #expect(try registers(begun + "1 :ok :read 1\n").result == .invalid)
+        #expect(try registers(begun + "1 :ok :read 1").result == .unknown)
+        #expect(try registers(begun + "1 :ok :read nil").result == .invalid)
+        #expect(try registers(begun + "1 :ok :read 2").result == .valid)
+    }
+
+    @Test("what a process left behind before it began again may have happened, then or later")
+    func beginsAgain() throws {
+        let text = """
+            0 :invoke :write 1
+            0 :ok :write 1
+            0 :invoke :write 2
+            0 :invoke :read nil
+            0 :ok :read 1
+            1 :invoke :read nil
+            1 :ok :read 2
+
+            """
+        #expect(throws: HistoryError.self) { try HistoryImport.read(Array(text.utf8)).calls() }
+        #expect(try registers(text).result == .valid)
+        #expect(try registers(text.replacing(":read 2", with: ":read 3")).result == .invalid)
+    }
+
+    @Test("without its beginning a history proves nothing, but says why")
+    func missingBeginning() throws {
+        let text = """
+            0 :ok :write 1
+            1 :invoke :read nil
+            1 :ok :read 1
+
+            """
+        for text in [text, text.replacing(":read 1", with: ":read 5")] {
+            let judgement = try registers(text)
+            #expect(judgement.result == .unknown, "\(text)")
+            #expect(judgement.doubts.first?.text.contains("never began") == true)
+        }
+    }
+
+    @Test("transactions of which only the ends are known can contradict each other, but not prove anything")
+    func onlyEnds() throws {
+        let circle = """
+            {:process 0, :type :ok, :value [[:append a 1] [:r b [7]]]}
+            {:process 1, :type :ok, :value [[:append b 7] [:append a 2]]}
+            {:process 2, :type :ok, :value [[:r a [1 2]]]}
+            """
+        let unnamed = (0...2).reduce(circle) { $0.replacing(":process \($1), ", with: "") }
+        for text in [circle, unnamed] {
+            let judgement = try lists(text)
+            #expect(judgement.result == .invalid)
+            #expect(judgement.violations.first?.text.hasPrefix("G1c") == true)
+        }
+        let line = circle.replacing("[7]", with: "[]")
+        #expect(try lists(line).result == .unknown)
+        // Somebody whose end is missing may have appended it.
+        #expect(try lists(line.replacing("[1 2]", with: "[1 2 3]")).result == .unknown)
+    }
+
+    @Test("a register that fits if it began with zero is asked about, and any other value from nowhere is wrong")
+    func firstValue() throws {
+        let text = """
+            0 :invoke :read nil
+            0 :ok :read 0
+            0 :invoke :cas [0 4]
+            0 :ok :cas [0 4]
+            1 :invoke :write 0
+            1 :ok :write 0
+            1 :invoke :read nil
+            1 :ok :read 0
+
+            """
+        let judgement = try registers(text)
+        #expect(judgement.result == .unknown)
+        #expect(judgement.doubts.first?.text.contains("--initial 0") == true)
+        #expect(try registers(text, from: 0).result == .valid)
+        #expect(try registers(text, from: JSONValue.null).result == .invalid)
+        // Before it there was nil.
+        let late = """
+            0 :invoke :read nil
+            0 :ok :read nil
+            0 :invoke :read nil
+            0 :ok :read 9
+            0 :invoke :write 1
+            0 :ok :write 1
+
+            """
+        #expect(try registers(late).result == .invalid)
+        #expect(try registers(text.replacing("0 :ok :read 0", with: "0 :ok :read 3")).result == .invalid)
+        let failed = "0 :invoke :write 3\n0 :fail :write 3\n1 :invoke :read nil\n1 :ok :read 3\n"
+        #expect(try registers(failed).result == .invalid)
+    }
+
+    @Test("the first value of one key excuses no other")
+    func firstValueOfOneKey() throws {
+        let text = """
+            0 :invoke :read [1 nil]
+            0 :ok :read [1 0]
+            0 :invoke :write [2 5]
+            0 :ok :write [2 5]
+            0 :invoke :read [2 nil]
+            0 :ok :read [2 5]
+
+            """
+        let judgement = try registers(text)
+        #expect(judgement.result == .unknown)
+        #expect(judgement.doubts.map { $0.text.hasPrefix("key 1 fits") } == [true])
+        let broken = try registers(text.replacing(":ok :read [2 5]", with: ":ok :read [2 nil]"))
+        #expect(broken.violations.map { $0.text.hasPrefix("key 2") } == [true])
+    }
+}

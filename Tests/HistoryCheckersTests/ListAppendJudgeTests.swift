@@ -1,0 +1,108 @@
+/// The judge of transactions against histories whose truth is known.
+
+import JSON
+import Testing
+
+@testable import HistoryCheckers
+
+@Suite struct ListAppendJudgeTests {
+    @Test("histories of a correct store pass, whatever was lost or refused")
+    func validHistories() throws {
+        for seed in 0..<150 as Range<UInt64> {
+            var run = ListAppendRun(seed: seed, operationCount: 60)
+            run.keyCount = 1 + Int(seed % 4)
+            run.run.workerCount = 2 + Int(seed % 5)
+            run.run.unknownPerThousand = [0, 60, 200][Int(seed % 3)]
+            run.run.failPerThousand = [0, 100][Int(seed % 2)]
+            let judgement = ListAppendJudge.judge(try Call.pair(run.events()))
+            #expect(judgement.result == .valid, "seed \(seed): \(judgement.json.text)")
+        }
+    }
+
+    @Test("each kind of lie is found and called by its name", arguments: ListAppendLie.allCases)
+    func lies(lie: ListAppendLie) throws {
+        var toldCount = 0
+        for seed in 0..<40 as Range<UInt64> {
+            var run = ListAppendRun(seed: seed, operationCount: 50)
+            run.run.workerCount = 3
+            run.run.unknownPerThousand = [0, 60][Int(seed % 2)]
+            run.run.failPerThousand = 100
+            let events = run.events()
+            guard let spoiled = try lie.applied(to: events, &run.run.random) else { continue }
+            toldCount += 1
+            let judgement = ListAppendJudge.judge(try Call.pair(spoiled))
+            let isNamed = judgement.violations.contains { violation in
+                lie.names.contains { violation.text.hasPrefix($0) }
+            }
+            #expect(judgement.result == .invalid && isNamed, "seed \(seed) \(lie): \(judgement.json.text)")
+            #expect(judgement.violations.allSatisfy { !$0.events.isEmpty })
+        }
+        #expect(toldCount >= 25, "\(lie) was told \(toldCount) times")
+    }
+
+    @Test("the judge agrees with the definition on ten thousand small histories")
+    func bruteForce() throws {
+        var counts = (right: 0, wrong: 0, withUnknown: 0)
+        for seed in 0..<10_000 as Range<UInt64> {
+            let calls = try ListAppendJudgeTests.smallHistory(seed: seed)
+            let expected = ListAppendBruteForce.isStrictlySerializable(calls)
+            let judgement = ListAppendJudge.judge(calls)
+            #expect((judgement.violationCount == 0) == expected, "seed \(seed): \(judgement.json.text)\n\(calls)")
+            if expected { counts.right += 1 } else { counts.wrong += 1 }
+            if calls.contains(where: { $0.outcome == .unknown }) { counts.withUnknown += 1 }
+        }
+        #expect(counts.right > 2_000 && counts.wrong > 2_000 && counts.withUnknown > 3_000, "\(counts)")
+    }
+
+    /// Up to seven transactions of one or two micro-operations, some of the reads cut short or mixed up.
+    private static func smallHistory(seed: UInt64) throws -> [Call] {
+        var run = ListAppendRun(seed: seed, operationCount: 3 + Int(seed % 5))
+        run.keyCount = 2
+        run.microOperationsMax = 2
+        run.run.workerCount = 2 + Int(seed % 3)
+        run.run.unknownPerThousand = [0, 200, 500][Int(seed % 3)]
+        run.run.failPerThousand = 50
+        var calls = try Call.pair(run.events())
+        for number in calls.indices where calls[number].outcome == .ok {
+            guard var operations = calls[number].output.arrayValue else { continue }
+            for (place, operation) in operations.enumerated() where run.run.random.below(3) == 0 {
+                guard let parts = operation.arrayValue, parts[0] == "r", var list = parts[2].arrayValue else {
+                    continue
+                }
+                if run.run.random.below(4) == 0 { list.reverse() } else { _ = list.popLast() }
+                operations[place] = ["r", parts[1], .array(list)]
+            }
+            calls[number].output = .array(operations)
+        }
+        return calls
+    }
+
+    @Test("without unique appends there is no verdict")
+    func repeatedAppends() {
+        let append: JSONValue = [["append", 1, 5]]
+        let calls = [0, 1].map { number in
+            Call(
+                process: number, function: "txn", input: append, output: append, outcome: .ok, invoked: number * 2,
+                completed: number * 2 + 1)
+        }
+        #expect(ListAppendJudge.judge(calls).result == .unknown)
+    }
+
+    @Test("transactions that only read, or only append, prove nothing")
+    func oneSided() throws {
+        var run = ListAppendRun(seed: 2)
+        run.microOperationsMax = 1
+        let calls = try Call.pair(run.events())
+        let isRead = { (call: Call) in call.input.arrayValue?[0].arrayValue?[0] == "r" }
+        #expect(ListAppendJudge.judge(calls).result == .valid)
+        #expect(ListAppendJudge.judge(calls.filter { !isRead($0) }).result == .unknown)
+        let empty: JSONValue = [["r", 1, []]]
+        let idle = calls.filter(isRead).map { call in
+            var call = call
+            (call.input, call.output) = ([["r", 1, .null]], empty)
+            return call
+        }
+        #expect(ListAppendJudge.judge(idle).result == .unknown)
+        #expect(ListAppendJudge.judge([]).result == .unknown)
+    }
+}

@@ -1,0 +1,105 @@
+import HistoryCheckers
+/// What is measured after faults, and what the judge of availability finds.
+import JSON
+import Testing
+
+struct AvailabilityJudgeTests {
+    private static let millisecond: Int64 = 1_000_000
+
+    /// One client that asks every 10 ms and is answered after 2, except in `outages` (milliseconds), when it is
+    /// refused.
+    private func events(
+        until end: Int64 = 20_000, outages: [Range<Int64>] = [], idle: Range<Int64> = 0..<0, faults: [(Int64, String)]
+    ) -> [Event] {
+        var events: [Event] = []
+        for time in stride(from: Int64(0), to: end, by: 10) where !idle.contains(time) {
+            let isDown = outages.contains { $0.contains(time) }
+            events.append(
+                Event(process: 1, nanoseconds: time * Self.millisecond, kind: .invoke, function: "write", value: 1))
+            events.append(
+                Event(
+                    process: 1, nanoseconds: (time + 2) * Self.millisecond, kind: isDown ? .fail : .ok,
+                    function: "write"))
+        }
+        for (time, kind) in faults {
+            events.append(
+                Event(process: Event.nemesis, nanoseconds: time * Self.millisecond, kind: .info, function: kind))
+        }
+        return events.enumerated().sorted { ($0.element.nanoseconds, $0.offset) < ($1.element.nanoseconds, $1.offset) }
+            .map(\.element)
+    }
+
+    @Test(arguments: [100, 500, 1_500, 4_000] as [Int64])
+    func measuresAnOutage(length: Int64) throws {
+        let outages = [5_000..<(5_000 + length), 15_000..<(15_000 + 2 * length)]
+        let (judgement, recoveries) = AvailabilityJudge.judge(
+            events(until: 30_000, outages: outages, faults: [(4_999, "kill"), (14_999, "kill"), (9_999, "restart")]))
+        #expect(judgement.result == .valid)
+        #expect(recoveries.map(\.kind) == ["kill", "restart"])
+        let kill = recoveries[0]
+        #expect(kill.injections == 2)
+        // From the fault to the answer to the first call after the outage.
+        #expect(kill.firstSuccess.p50 == (length + 3) * Self.millisecond)
+        #expect(kill.firstSuccess.maximum == (2 * length + 3) * Self.millisecond)
+        #expect(kill.longestGap.maximum == (2 * length + 2) * Self.millisecond)
+        // A second with four fifths of the successes may begin 200 ms before the end of the outage.
+        let full = try #require(kill.fullRate.p50)
+        #expect(abs(full - max(0, length - 200) * Self.millisecond) < 20 * Self.millisecond)
+        #expect(recoveries[1].firstSuccess.maximum == 3 * Self.millisecond)
+        #expect(recoveries[1].fullRate.maximum == 0)
+    }
+
+    @Test func judgesOnlyKindsWithALimit() {
+        let history = events(outages: [5_000..<7_000], faults: [(4_999, "kill"), (9_999, "pause")])
+        func judged(_ limits: [String: Int64]) -> Judgement {
+            AvailabilityJudge.judge(history, gapLimitsNanoseconds: limits.mapValues { $0 * Self.millisecond }).judgement
+        }
+        #expect(judged([:]).result == .valid)
+        #expect(judged(["kill": 2_100, "pause": 100]).result == .valid)
+        #expect(judged(["kill": 1_900]).says("no call succeeded for 2002 ms after kill"))
+        #expect(judged(["partition": 100]).result == .unknown, "that never happened")
+    }
+
+    /// A generator that rests is no outage, and neither is the end of the run; a client that waits in vain is one.
+    @Test func countsOnlyTimeInWhichSomebodyAsked() {
+        let limits = ["kill": 500 * Self.millisecond]
+        let resting = events(idle: 5_000..<9_000, faults: [(4_999, "kill"), (25_000, "kill")])
+        #expect(AvailabilityJudge.judge(resting, gapLimitsNanoseconds: limits).judgement.result == .valid)
+
+        var waiting = events(until: 5_000, faults: [(4_999, "kill")])
+        waiting.append(Event(process: 1, nanoseconds: 5_000 * Self.millisecond, kind: .invoke, function: "write"))
+        waiting.append(Event(process: 1, nanoseconds: 9_000 * Self.millisecond, kind: .info, function: "write"))
+        let (judgement, recoveries) = AvailabilityJudge.judge(waiting, gapLimitsNanoseconds: limits)
+        #expect(judgement.result == .invalid)
+        #expect(recoveries[0].firstSuccess.count == 0, "there was none")
+    }
+
+    /// Neither what a watcher is told nor a look at the nodes says anything about availability.
+    @Test func ignoresWhatIsNoRequestAndNoFault() {
+        var history = events(until: 8_000, outages: [5_000..<7_000], faults: [(4_999, "kill"), (5_500, "status")])
+        let middle = history.firstIndex { $0.nanoseconds > 6_000 * Self.millisecond } ?? 0
+        for kind in [Event.Kind.ok, .invoke] {
+            let arrival = Event(process: -2, nanoseconds: 6_000 * Self.millisecond, kind: kind, function: "event")
+            history.insert(arrival, at: middle)
+        }
+        let (judgement, recoveries) = AvailabilityJudge.judge(history, ignoredKinds: ["status"])
+        #expect(recoveries.map(\.kind) == ["kill"])
+        #expect(recoveries[0].firstSuccess.maximum == 2_003 * Self.millisecond)
+        #expect(recoveries[0].longestGap.maximum == 2_002 * Self.millisecond)
+        #expect(judgement.facts.contains { $0.name == "operations" && $0.value["event"] == nil })
+    }
+
+    @Test func countsOperationsAndLatencies() {
+        let (judgement, _) = AvailabilityJudge.judge(events(until: 1_000, outages: [0..<100], faults: []))
+        let facts = JSONObject(judgement.facts.map { ($0.name, $0.value) })
+        #expect(facts["operations"]?["write"] == ["ok": 90, "fail": 10, "unknown": 0])
+        #expect(facts["latency_ms"] == ["p50": 2.0, "p99": 2.0, "max": 2.0])
+    }
+
+    @Test func doesNotCallSilenceValid() {
+        #expect(AvailabilityJudge.judge([]).judgement.result == .unknown)
+        #expect(AvailabilityJudge.judge(events(outages: [0..<20_000], faults: [])).judgement.result == .unknown)
+        let broken = [Event(process: 1, nanoseconds: 0, kind: .ok, function: "write")]
+        #expect(AvailabilityJudge.judge(broken).judgement.result == .unknown)
+    }
+}

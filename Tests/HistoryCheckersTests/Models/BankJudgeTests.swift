@@ -1,0 +1,173 @@
+import HistoryCheckers
+/// What the judge of transfers accepts and what it finds.
+import JSON
+import Testing
+
+struct BankJudgeTests {
+    private static let initial = Dictionary(uniqueKeysWithValues: (0..<8).map { ("a\($0)", 10) })
+
+    private static func json(_ balances: [String: Int]) -> JSONValue {
+        .object(JSONObject(balances.map { ($0.key, .integer(Int64($0.value))) }))
+    }
+
+    private static func transfer(_ dice: inout RandomClients.Dice) -> JSONValue {
+        let from = dice.below(8)
+        return [
+            "from": .string("a\(from)"), "to": .string("a\((from + 1 + dice.below(7)) % 8)"),
+            "amount": .integer(Int64(1 + dice.below(5))),
+        ]
+    }
+
+    private static func move(_ transfer: JSONValue, _ balances: inout [String: Int], times: Int = 1) {
+        let amount = times * (transfer["amount"]?.integerValue ?? 0)
+        balances[transfer["from"]?.stringValue ?? "", default: 0] -= amount
+        balances[transfer["to"]?.stringValue ?? "", default: 0] += amount
+    }
+
+    private func history(seed: Int, operations: Int = 100, unknownPercent: Int = 10) throws -> [Call] {
+        var clients = RandomClients(seed: seed)
+        clients.operations = operations
+        clients.unknownPercent = unknownPercent
+        var balances = Self.initial
+        return try clients.calls(last: [.init(function: "read"), .init(function: "read")]) { dice, _ in
+            dice.happens(percent: 30)
+                ? .init(function: "read") : .init(function: "transfer", value: Self.transfer(&dice))
+        } apply: { request, _ in
+            if request.function == "read" { return .init(value: Self.json(balances)) }
+            var after = balances
+            Self.move(request.value, &after)
+            if after.values.contains(where: { $0 < 0 }) { return nil }
+            balances = after
+            return .init()
+        }
+    }
+
+    @Test(arguments: 0..<20)
+    func acceptsWhatACorrectBankDoes(seed: Int) throws {
+        let judgement = BankJudge.judge(try history(seed: seed), initial: Self.initial)
+        #expect(judgement.result == .valid, "\(judgement.json.text)")
+    }
+
+    /// The last read with every transfer of the history done so many times more.
+    private func repeated(_ calls: [Call], _ transfer: JSONValue, times: Int) -> [Call] {
+        var calls = calls
+        var balances = Self.initial
+        for name in Self.initial.keys { balances[name] = calls[calls.count - 1].output[name]?.integerValue }
+        Self.move(transfer, &balances, times: times)
+        calls[calls.count - 1].output = Self.json(balances)
+        return calls
+    }
+
+    @Test(arguments: 0..<8)
+    func findsATransferDoneTwiceOrNotAtAll(seed: Int) throws {
+        let calls = try history(seed: seed, unknownPercent: 0)
+        let transfer = try #require(calls.last { $0.function == "transfer" && $0.outcome == .ok }).input
+        for times in [-1, 1] {
+            let judgement = BankJudge.judge(
+                repeated(calls, transfer, times: times), initial: Self.initial, allowsNegativeBalances: true)
+            #expect(judgement.says("every acknowledged transfer once"), "\(times): \(judgement.json.text)")
+        }
+    }
+
+    @Test func findsWrongTotalsAndAccounts() throws {
+        var calls = try history(seed: 1)
+        let read = try #require(calls.indices.last)
+        func judged(_ balances: [String: Int]) -> Judgement {
+            calls[read].output = Self.json(balances)
+            return BankJudge.judge(calls, initial: Self.initial)
+        }
+        var balances = Self.initial
+        balances["a0"] = 11
+        #expect(judged(balances).says("the balances make 81, not 80"))
+        (balances["a0"], balances["a1"]) = (-1, 21)
+        #expect(judged(balances).says("account a0 has -1"))
+        balances["a1"] = nil
+        #expect(judged(balances).says("no usable balance of account a1"))
+        balances = Self.initial
+        balances["b"] = 0
+        #expect(judged(balances).says("accounts that do not exist"))
+    }
+
+    @Test func doesNotCallSilenceValid() throws {
+        #expect(BankJudge.judge([], initial: Self.initial).result == .unknown)
+        var calls = try history(seed: 2)
+        let lastEnd = try #require(
+            calls.filter { $0.function == "transfer" && $0.outcome == .ok }.map(\.completed).max())
+        calls.removeAll { $0.function == "read" && $0.invoked > lastEnd }
+        let judgement = BankJudge.judge(calls, initial: Self.initial)
+        #expect(judgement.result == .unknown, "nobody looked at the end")
+    }
+
+    private func unknownTransfers(_ count: Int, _ dice: inout RandomClients.Dice) -> [Call] {
+        (0..<count).map { number in
+            Call(
+                process: number, function: "transfer", input: Self.transfer(&dice), outcome: .unknown, invoked: number,
+                completed: .max)
+        }
+    }
+
+    private func judged(_ unknown: [Call], _ balances: [String: Int]) -> Judgement {
+        let nothing: JSONValue = ["from": "a0", "to": "a0", "amount": 1]
+        return BankJudge.judge(
+            unknown + [
+                Call(process: 500, function: "transfer", input: nothing, outcome: .ok, invoked: 500, completed: 501),
+                Call(
+                    process: 501, function: "read", output: Self.json(balances), outcome: .ok, invoked: 502,
+                    completed: 503),
+            ], initial: Self.initial, allowsNegativeBalances: true)
+    }
+
+    /// Which of the unknown transfers happened is decided as trying all subsets does.
+    @Test func agreesWithEverySubsetTried() {
+        var dice = RandomClients.Dice(state: 5)
+        var counts = (right: 0, wrong: 0)
+        for _ in 0..<300 {
+            let unknown = unknownTransfers(1 + dice.below(7), &dice)
+            var balances = Self.initial
+            for call in unknown where dice.happens(percent: 50) { Self.move(call.input, &balances) }
+            if dice.happens(percent: 60) { Self.move(unknown[0].input, &balances, times: dice.below(3) - 1) }
+            let isPossible = (0..<(1 << unknown.count)).contains { subset in
+                var expected = Self.initial
+                for (number, call) in unknown.enumerated() where subset >> number & 1 == 1 {
+                    Self.move(call.input, &expected)
+                }
+                return expected == balances
+            }
+            #expect(judged(unknown, balances).result == (isPossible ? .valid : .invalid))
+            if isPossible { counts.right += 1 } else { counts.wrong += 1 }
+        }
+        #expect(counts.right > 50 && counts.wrong > 50, "\(counts)")
+    }
+
+    /// Even amounts never make an odd difference; to know that by trying takes too long.
+    @Test func saysWhenItGaveUp() {
+        let unknown = (0..<60).map { number in
+            Call(
+                process: number, function: "transfer",
+                input: ["from": "a0", "to": "a1", "amount": .integer(Int64(1_000 + 34 * number * number))],
+                outcome: .unknown, invoked: number, completed: .max)
+        }
+        var balances = Self.initial
+        balances["a0", default: 0] -= 100_001
+        balances["a1", default: 0] += 100_001
+        let judgement = judged(unknown, balances)
+        #expect(judgement.result == .unknown)
+        #expect(judgement.doubts.contains { $0.text.contains("was not decided") })
+    }
+
+    @Test(arguments: [12, 24, 36, 48, 96, 400])
+    func decidesManyUnknownTransfers(count: Int) {
+        var dice = RandomClients.Dice(state: UInt64(count))
+        for _ in 0..<4 {
+            let unknown = unknownTransfers(count, &dice)
+            var balances = Self.initial
+            for call in unknown where dice.happens(percent: 50) { Self.move(call.input, &balances) }
+            let judgement = judged(unknown, balances)
+            #expect(judgement.violationCount == 0)
+            #expect(judgement.result == .valid, "not left open")
+            balances["a0", default: 0] += 5 * count
+            balances["a1", default: 0] -= 5 * count
+            #expect(judged(unknown, balances).result == .invalid, "more than all of them together")
+        }
+    }
+}

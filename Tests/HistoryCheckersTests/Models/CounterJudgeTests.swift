@@ -1,0 +1,86 @@
+import HistoryCheckers
+/// What the judge of counters accepts and what it finds.
+import JSON
+import Testing
+
+struct CounterJudgeTests {
+    private func history(seed: Int, operations: Int = 80, unknownPercent: Int = 8) throws -> [Call] {
+        var clients = RandomClients(seed: seed)
+        clients.operations = operations
+        clients.unknownPercent = unknownPercent
+        var sum: Int64 = 0
+        return try clients.calls(last: [.init(function: "read"), .init(function: "read")]) { dice, _ in
+            dice.happens(percent: 50)
+                ? .init(function: "read") : .init(function: "add", value: .integer(Int64(1 + dice.below(5))))
+        } apply: { request, _ in
+            if request.function == "read" { return .init(value: .integer(sum)) }
+            sum += Int64(request.value.integerValue ?? 0)
+            return .init()
+        }
+    }
+
+    @Test(arguments: 0..<20)
+    func acceptsWhatACorrectCounterDoes(seed: Int) throws {
+        let judgement = CounterJudge.judge(try history(seed: seed))
+        #expect(judgement.result == .valid, "\(judgement.json.text)")
+    }
+
+    private func change(_ call: inout Call, by difference: Int) {
+        call.output = .integer(Int64((call.output.integerValue ?? 0) + difference))
+    }
+
+    @Test(arguments: 0..<5)
+    func findsLostAndDoubledAdds(seed: Int) throws {
+        let calls = try history(seed: seed, unknownPercent: 0)
+        let last = try #require(calls.indices.last)
+        var lost = calls
+        change(&lost[last], by: -1)
+        #expect(CounterJudge.judge(lost).says("had been acknowledged before it"))
+        var doubled = calls
+        change(&doubled[last], by: 1)
+        #expect(CounterJudge.judge(doubled).says("at most"))
+    }
+
+    /// Unknown adds leave room between the bounds; the earlier read takes it away again.
+    @Test func findsAReadBelowAnEarlierOne() {
+        func call(_ function: String, _ value: JSONValue, _ place: Int, _ outcome: Call.Outcome = .ok) -> Call {
+            let isRead = function == "read"
+            return Call(
+                process: place, function: function, input: isRead ? .null : value, output: isRead ? value : .null,
+                outcome: outcome, invoked: place, completed: place + 1)
+        }
+        let begin = [call("add", 2, 0), call("add", 9, 2, .unknown), call("read", 11, 4)]
+        #expect(CounterJudge.judge(begin + [call("read", 11, 6)]).result == .valid)
+        #expect(CounterJudge.judge(begin + [call("read", 10, 6)]).says("went back from 11 to 10"))
+        let later = begin + [call("add", 3, 6)]
+        #expect(CounterJudge.judge(later + [call("read", 14, 8)]).result == .valid)
+        #expect(CounterJudge.judge(later + [call("read", 13, 8)]).says("acknowledged since makes 14"))
+    }
+
+    @Test func doesNotCallSilenceValid() throws {
+        let calls = try history(seed: 1)
+        #expect(CounterJudge.judge([]).result == .unknown)
+        #expect(CounterJudge.judge(calls.filter { $0.function == "add" }).result == .unknown)
+        let negative = Call(process: 1, function: "add", input: -1, outcome: .ok, invoked: 0, completed: 1)
+        #expect(CounterJudge.judge([negative]).result == .unknown)
+    }
+
+    @Test func neverCallsAnOrderedHistoryWrong() throws {
+        var counts = (right: 0, found: 0, missed: 0)
+        for seed in 0..<2_000 {
+            var calls = try history(seed: seed, operations: 4 + seed % 4, unknownPercent: 20)
+            var dice = RandomClients.Dice(state: UInt64(seed))
+            for number in calls.indices where calls[number].function == "read" && calls[number].outcome == .ok {
+                if dice.happens(percent: 30) { change(&calls[number], by: dice.below(5) - 2) }
+            }
+            let isRight = OrderSearch.exists(calls, from: 0) { sum, call in
+                if call.function == "add" { return sum + (call.input.integerValue ?? 0) }
+                return call.outcome == .unknown || call.output.integerValue == sum ? sum : nil
+            }
+            let isAccepted = CounterJudge.judge(calls).violationCount == 0
+            #expect(isAccepted || !isRight, "seed \(seed): \(calls)")
+            if isRight { counts.right += 1 } else if isAccepted { counts.missed += 1 } else { counts.found += 1 }
+        }
+        #expect(counts.right > 200 && counts.found > 4 * counts.missed, "\(counts)")
+    }
+}

@@ -1,0 +1,242 @@
+import HistoryCheckers
+/// What the judge of proposals accepts and what it finds.
+import JSON
+import Testing
+
+struct GovernanceJudgeTests {
+    private static let quorum = 3
+    // How a vote is refused.
+    private static let missing = "403 approve rejected: pending action not found: p"
+    private static let alreadyDecided = "403 approve rejected: already decided: status=approved"
+    private static let missingOrDecided = "404 pending action not found or already decided"
+
+    /// Proposals as a correct store keeps them: approval and execution are one step.
+    private struct Council {
+        struct Proposal {
+            var approvals: [String] = []
+            var status = "pending"
+        }
+        var proposals: [Proposal] = []
+
+        mutating func apply(_ request: RandomClients.Request) -> RandomClients.Answer? {
+            if request.function == "final" { return .init(value: summary) }
+            if request.function == "propose" {
+                proposals.append(Proposal())
+                return .init(value: ["pending": .string("p\(proposals.count - 1)")])
+            }
+            let agent = request.value["agent"]?.stringValue ?? ""
+            let name = request.value["pending"]?.stringValue ?? ""
+            let isApproval = request.function == "approve"
+            guard let number = Int(name.dropFirst()), number < proposals.count else {
+                return .init(refusal: isApproval ? missing : missingOrDecided)
+            }
+            guard proposals[number].status == "pending" else {
+                return .init(refusal: isApproval ? alreadyDecided : missingOrDecided)
+            }
+            if request.function == "reject" {
+                proposals[number].status = "rejected"
+                return .init()
+            }
+            if !proposals[number].approvals.contains(agent) { proposals[number].approvals.append(agent) }
+            guard proposals[number].approvals.count >= quorum else { return .init(value: ["status": "pending"]) }
+            proposals[number].status = "executed"
+            return .init(value: ["status": "executed", "memory": .string("m\(number)")])
+        }
+
+        var summary: JSONValue {
+            .object(
+                JSONObject(
+                    proposals.enumerated().map { number, proposal in
+                        (
+                            "p\(number)",
+                            [
+                                "status": .string(proposal.status),
+                                "approvals": .array(proposal.approvals.map { .string($0) }),
+                                "executed": proposal.status == "executed" ? 1 : 0,
+                            ]
+                        )
+                    }))
+        }
+    }
+
+    private func history(seed: Int) throws -> [Call] {
+        var clients = RandomClients(seed: seed)
+        clients.operations = 160
+        var council = Council()
+        var proposed = 0
+        let ends = [RandomClients.Request](repeating: .init(function: "final"), count: 3)
+        var calls = try clients.calls(last: ends) { dice, _ in
+            if proposed == 0 || dice.happens(percent: 12) {
+                proposed += 1
+                return .init(function: "propose", value: ["title": .string("t\(proposed)")])
+            }
+            let vote: JSONValue = [
+                "pending": .string("p\(dice.below(proposed))"), "agent": .string("agent\(dice.below(5))"),
+            ]
+            return .init(function: dice.happens(percent: 6) ? "reject" : "approve", value: vote)
+        } apply: { request, _ in
+            council.apply(request)
+        }
+        for (number, place) in calls.indices.suffix(3).enumerated() { calls[place].node = "n\(number)" }
+        return calls
+    }
+
+    private func judged(_ calls: [Call]) -> Judgement { GovernanceJudge.judge(calls, quorum: Self.quorum, nodes: 3) }
+
+    @Test(arguments: 0..<15)
+    func acceptsWhatACorrectCouncilDoes(seed: Int) throws {
+        let judgement = judged(try history(seed: seed))
+        #expect(judgement.result == .valid, "\(judgement.json.text)")
+    }
+
+    /// A council of three calls and more, and one proposal that everybody voted for.
+    private func decided() -> [Call] {
+        let vote = { (agent: String) -> JSONValue in ["pending": "p", "agent": .string(agent)] }
+        let entry: JSONValue = ["status": "executed", "approvals": ["a", "b", "c"], "executed": 1]
+        let steps: [(String, JSONValue, JSONValue)] = [
+            ("propose", ["title": "t"], ["pending": "p"]), ("approve", vote("a"), ["status": "pending"]),
+            ("approve", vote("b"), ["status": "pending"]),
+            ("approve", vote("c"), ["status": "executed", "memory": "m"]),
+            ("final", .null, ["p": entry]), ("final", .null, ["p": entry]), ("final", .null, ["p": entry]),
+        ]
+        return steps.enumerated().map { number, step in
+            Call(
+                process: 1, function: step.0, input: step.1, output: step.2, outcome: .ok, invoked: 2 * number,
+                completed: 2 * number + 1, node: "n\(number)")
+        }
+    }
+
+    private func withEnd(_ field: String, _ value: JSONValue) -> Judgement {
+        var calls = decided()
+        var entry = calls[6].output["p"]?.objectValue ?? JSONObject()
+        entry[field] = value
+        calls[6].output = ["p": .object(entry)]
+        return judged(calls)
+    }
+
+    @Test func findsAWrongEnd() {
+        #expect(judged(decided()).result == .valid)
+        #expect(withEnd("executed", 2).says("was executed 2 times"))
+        #expect(withEnd("executed", 0).says("had no effect"))
+        #expect(withEnd("approvals", ["a", "b"]).says("with 2 approvals instead of 3"))
+        #expect(withEnd("approvals", ["a", "b", "b"]).says("with 2 approvals instead of 3"))
+        #expect(withEnd("approvals", ["a", "b", "c", "d"]).says("an approval of d, who gave none"))
+        #expect(withEnd("status", "approved").says("was executed, but is approved"))
+        #expect(withEnd("status", "pending").says("was executed, but is pending"))
+        #expect(withEnd("status", "rejected").says("but nobody rejected it"))
+        #expect(withEnd("status", "rejected").says("executed by one read at the end and rejected by another"))
+        #expect(withEnd("status", "gone").says("no usable status"))
+
+        var calls = decided()
+        calls[5].output = [:]
+        #expect(judged(calls).says("was acknowledged and is gone"))
+        calls[5].output = ["p": calls[4].output["p"] ?? .null, "q": calls[4].output["p"] ?? .null]
+        #expect(judged(calls).says("nobody had acknowledged"))
+    }
+
+    @Test func findsAnswersThatContradictEachOther() {
+        var calls = decided()
+        calls[2].input = ["pending": "p", "agent": "a"]
+        #expect(judged(calls).says("approved after 2 different agents had voted, not 3"))
+
+        calls = decided()
+        calls[2].function = "reject"
+        #expect(judged(calls).says("both approved and rejected"))
+
+        calls = decided()
+        calls[1].output = ["status": "executed", "memory": "other"]
+        #expect(judged(calls).says("executed twice"))
+        #expect(judged(calls).says("open again after it was decided"))
+
+        // An approval sent again after the decision: refused it is right, carried out again it is not, also when the
+        // second memory was merged into the first.
+        calls = decided()
+        var again = calls[3]
+        again.input = ["pending": "p", "agent": "a"]
+        for place in 4...6 {
+            calls[place].invoked += 2
+            calls[place].completed += 2
+        }
+        (again.invoked, again.completed) = (8, 9)
+        calls.insert(again, at: 4)
+        #expect(judged(calls).says("two votes were answered with it"))
+        (calls[4].outcome, calls[4].output) = (.fail, .null)
+        #expect(judged(calls).result == .valid)
+
+        calls = decided()
+        calls[1] = calls[0]
+        (calls[1].invoked, calls[1].completed) = (2, 3)
+        #expect(judged(calls).says("two proposals got the id p"))
+    }
+
+    /// - Parameter place: 5 is after the second approval, 7 after the third, which decides.
+    private func withRefusal(
+        _ function: String, _ error: String, at place: Int, beside others: [Call] = []
+    ) -> Judgement {
+        let vote = Call(
+            process: 2, function: function, input: ["pending": "p", "agent": "d"], outcome: .fail, invoked: place,
+            completed: place + 1, error: error)
+        return judged((decided() + others + [vote]).sorted { $0.invoked < $1.invoked })
+    }
+
+    @Test func findsAVoteThatDidNotFindItsProposal() {
+        for place in [5, 7] {
+            #expect(withRefusal("approve", Self.missing, at: place).says("is missing, though it was acknowledged"))
+        }
+        #expect(withRefusal("approve", Self.missing, at: 0).result == .valid, "nobody had proposed it")
+        #expect(withRefusal("approve", "503 no leader", at: 5).result == .valid)
+
+        for (function, error) in [("approve", Self.alreadyDecided), ("reject", Self.missingOrDecided)] {
+            #expect(withRefusal(function, error, at: 5).says("missing or decided, and neither can be"))
+            #expect(withRefusal(function, error, at: 7).result == .valid)
+            let lost = Call(
+                process: 3, function: "reject", input: ["pending": "p", "agent": "e"], outcome: .unknown, invoked: 3,
+                completed: .max)
+            #expect(withRefusal(function, error, at: 5, beside: [lost]).violationCount == 0, "it may be rejected")
+        }
+    }
+
+    /// Reads at the end that began too early to know, and a proposal and votes that nobody heard of again.
+    @Test func expectsNothingThatWasNotAcknowledgedBefore() {
+        var calls = decided()
+        // Everything has begun when the first of them begins, and nothing has ended.
+        for place in 0...6 { calls[place].invoked = place - 10 }
+        calls[4].output = [:]
+        calls[5].output = ["p": ["status": "pending", "approvals": ["b"], "executed": 0]]
+        #expect(judged(calls).violationCount == 0)
+
+        calls = decided()
+        let lost = Call(process: 9, function: "propose", outcome: .unknown, invoked: 1, completed: .max)
+        let vote = Call(
+            process: 9, function: "approve", input: ["pending": "q", "agent": "a"], outcome: .unknown, invoked: 1,
+            completed: .max)
+        let entries = calls[6].output.objectValue?.members.map { ($0.key, $0.value) } ?? []
+        let stranger: JSONValue = ["status": "pending", "approvals": ["a"], "executed": 0]
+        calls[6].output = .object(JSONObject(entries + [("q", stranger)]))
+        #expect(judged([lost, vote] + calls).violationCount == 0)
+        #expect(judged([lost] + calls).says("an approval of a, who gave none"))
+        #expect(judged([vote] + calls).says("nobody had acknowledged"))
+    }
+
+    /// One acknowledged decision of a long history turns into its opposite.
+    @Test(arguments: 0..<10)
+    func findsAForgottenDecision(seed: Int) throws {
+        var calls = try history(seed: seed)
+        let decision = try #require(calls.first { $0.output["status"] == "executed" })
+        let name = try #require(decision.input["pending"]?.stringValue)
+        for place in calls.indices.suffix(3) {
+            var summary = try #require(calls[place].output.objectValue)
+            var entry = try #require(summary[name]?.objectValue)
+            (entry["status"], entry["executed"]) = ("pending", 0)
+            summary[name] = .object(entry)
+            calls[place].output = .object(summary)
+        }
+        #expect(judged(calls).says("proposal \(name) was executed, but is pending"))
+    }
+
+    @Test func doesNotCallSilenceValid() {
+        #expect(judged([]).result == .unknown)
+        #expect(judged(decided().dropLast(3)).result == .unknown)
+        #expect(judged(decided().dropLast()).result == .unknown, "one node was not read")
+    }
+}

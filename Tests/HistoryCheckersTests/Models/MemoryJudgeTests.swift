@@ -1,0 +1,198 @@
+import HistoryCheckers
+/// What the judge of searches accepts and what it finds.
+import JSON
+import Testing
+
+struct MemoryJudgeTests {
+    /// Memories and the words that they can be found by.
+    private struct Store {
+        var words: [Int: JSONValue] = [:]
+        var count = 0
+
+        mutating func apply(_ request: RandomClients.Request) -> RandomClients.Answer? {
+            let value = request.value
+            switch request.function {
+            case "store":
+                count += 1
+                words[count] = value["word"]
+                return .init(value: ["id": .string("m\(count)"), "version": 1])
+            case "search":
+                let found = words.filter { $0.value == value["query"] }.keys
+                return .init(value: .array(found.sorted().map { .string("m\($0)") }))
+            default:
+                let name = (value["id"] ?? value).stringValue ?? ""
+                let id = Int(name.dropFirst()) ?? 0
+                if request.function == "get" { return .init(value: words[id] ?? .null) }
+                guard words[id] != nil else { return .init(refusal: "404 not found") }
+                words[id] = request.function == "delete" ? nil : value["word"]
+                return .init(value: ["version": 2])
+            }
+        }
+    }
+
+    private func history(seed: Int) throws -> [Call] {
+        var clients = RandomClients(seed: seed)
+        clients.operations = 160
+        var store = Store()
+        var words = 0
+        let ends = (1...10).map { RandomClients.Request(function: "search", value: ["query": .string("w\($0)")]) }
+        return try clients.calls(last: ends) { dice, _ in
+            let (word, id) = (dice.below(words + 1), JSONValue.string("m\(1 + dice.below(words + 1))"))
+            switch dice.below(10) {
+            case 0..<3:
+                words += 1
+                return .init(function: "store", value: ["title": .string("t\(words)"), "word": .string("w\(words)")])
+            case 3:
+                words += 1
+                return .init(function: "update", value: ["id": id, "content": "c", "word": .string("w\(words)")])
+            case 4: return .init(function: "delete", value: id)
+            case 5: return .init(function: "get", value: id)
+            default: return .init(function: "search", value: ["query": .string("w\(word)")])
+            }
+        } apply: { request, _ in
+            store.apply(request)
+        }
+    }
+
+    @Test(arguments: 0..<15)
+    func acceptsWhatACorrectStoreFinds(seed: Int) throws {
+        let judgement = MemoryJudge.judge(try history(seed: seed))
+        #expect(judgement.result == .valid, "\(judgement.json.text)")
+    }
+
+    private func call(
+        _ place: Int, _ function: String, _ input: JSONValue, _ output: JSONValue = .null,
+        _ outcome: Call.Outcome = .ok, error: String? = nil
+    ) -> Call {
+        Call(
+            process: place, function: function, input: input, output: output, outcome: outcome, invoked: 2 * place,
+            completed: 2 * place + 1, error: error)
+    }
+    private var stored: Call { call(0, "store", ["title": "t", "word": "w"], ["id": "m", "version": 1]) }
+    private func search(_ place: Int, _ found: JSONValue, _ query: JSONValue = ["query": "w"]) -> Call {
+        call(place, "search", query, found)
+    }
+
+    @Test func findsWhatIsMissing() {
+        #expect(MemoryJudge.judge([stored, search(1, ["m"])]).result == .valid)
+        #expect(MemoryJudge.judge([stored, search(1, [])]).says("memory \"m\" was not found"))
+        let named: JSONValue = ["query": "something like it", "expects": ["m"]]
+        #expect(MemoryJudge.judge([stored, search(1, [], named)]).says("memory \"m\" was not found"))
+        let update = call(1, "update", ["id": "m", "content": "c", "word": "v"], ["version": 2])
+        #expect(MemoryJudge.judge([stored, update, search(2, [], ["query": "v"])]).says("memory \"m\" was not found"))
+    }
+
+    /// A crowd shares the word, and one memory is alone behind the filter.
+    @Test func findsASearchThatCutsBeforeItFilters() {
+        let alone = call(0, "store", ["title": "t", "content": "c"], ["id": "m"])
+        let other = call(1, "store", ["title": "u", "content": "c"], ["id": "n"])
+        let question: JSONValue = ["query": "crowded", "expects": ["m"], "only": true]
+        #expect(MemoryJudge.judge([alone, other, search(2, ["m"], question)]).result == .valid)
+        #expect(MemoryJudge.judge([alone, other, search(2, [], question)]).says("memory \"m\" was not found"))
+        #expect(MemoryJudge.judge([alone, other, search(2, ["m", "n"], question)]).says("does not let pass"))
+    }
+
+    @Test func expectsNothingOfWhatMayHaveChanged() {
+        for change in [
+            call(1, "update", ["id": "m", "content": "c"], ["version": 2]), call(1, "delete", "m"),
+            call(1, "update", ["id": "m", "content": "c"], .null, .unknown), call(1, "delete", "m", .null, .unknown),
+        ] {
+            let named: JSONValue = ["query": "w", "expects": ["m"]]
+            #expect(MemoryJudge.judge([stored, change, search(2, [], named)]).violationCount == 0)
+        }
+        let refused = call(1, "delete", "m", .null, .fail)
+        #expect(MemoryJudge.judge([stored, refused, search(2, [])]).violationCount == 1)
+        var slow = stored
+        slow.completed = 10
+        #expect(MemoryJudge.judge([slow, search(1, [])]).violationCount == 0, "not acknowledged yet")
+    }
+
+    @Test func findsWhatShouldNotBeThere() {
+        let deletion = call(1, "delete", "m")
+        #expect(MemoryJudge.judge([stored, deletion, search(2, ["m"])]).says("after its deletion"))
+        let unknown = call(1, "delete", "m", .null, .unknown)
+        #expect(MemoryJudge.judge([stored, unknown, search(2, ["m"])]).violationCount == 0)
+
+        #expect(
+            MemoryJudge.judge([stored, search(1, ["m", "x"])]).says("memory \"x\" was returned, but nobody stored it"))
+        let lost = call(1, "store", ["title": "u"], .null, .unknown)
+        #expect(MemoryJudge.judge([stored, lost, search(2, ["m", "x"])]).result == .valid)
+        #expect(MemoryJudge.judge([stored, lost, search(2, ["m", "x", "y"])]).says("nobody stored it"))
+
+        var late = stored
+        (late.invoked, late.completed) = (10, 11)
+        #expect(MemoryJudge.judge([search(1, ["m"]), late]).says("before anybody stored it"))
+    }
+
+    /// Store, an update without an answer, an acknowledged deletion: then the update may not bring the memory back.
+    @Test func findsADeletedMemoryThatAnUpdateBroughtBack() {
+        let update = call(1, "update", ["id": "m", "content": "c2", "word": "v"], .null, .unknown)
+        let deletion = call(2, "delete", "m")
+        let found = { (content: JSONValue) in self.call(3, "get", "m", content) }
+        #expect(MemoryJudge.judge([stored, update, deletion, found("c2")]).says("after its deletion"))
+        #expect(MemoryJudge.judge([stored, update, deletion, found(.null)]).violationCount == 0)
+        #expect(MemoryJudge.judge([stored, update, found("c2")]).violationCount == 0, "nobody deleted it")
+        let lost = call(2, "delete", "m", .null, .unknown)
+        #expect(MemoryJudge.judge([stored, update, lost, found("c2")]).violationCount == 0, "deleted later, if ever")
+        var slow = deletion
+        slow.completed = 10
+        #expect(MemoryJudge.judge([stored, update, slow, found("c2")]).violationCount == 0, "deleted meanwhile")
+    }
+
+    @Test func findsAMemoryThatWasCalledMissing() {
+        for function in ["update", "delete"] {
+            let input: JSONValue = function == "delete" ? "m" : ["id": "m", "content": "c2", "word": "v"]
+            let refused = call(4, function, input, .null, .fail, error: "404 {\"error\":\"not found\"}")
+            #expect(MemoryJudge.judge([stored, refused, search(5, ["m"])]).says("memory \"m\" was called missing"))
+            for outcome in [Call.Outcome.ok, .unknown] {
+                let deletion = call(1, "delete", "m", .null, outcome)
+                #expect(MemoryJudge.judge([stored, deletion, refused, search(5, [])]).violationCount == 0)
+            }
+            var deletion = call(4, "delete", "m")
+            deletion.completed = 12
+            #expect(MemoryJudge.judge([stored, deletion, refused]).violationCount == 0, "deleted meanwhile")
+            var slow = stored
+            slow.completed = 9
+            #expect(MemoryJudge.judge([slow, refused]).violationCount == 0, "not acknowledged when it was asked for")
+            var busy = refused
+            busy.error = "503 no leader"
+            #expect(MemoryJudge.judge([stored, busy, search(5, ["m"])]).result == .valid)
+        }
+    }
+
+    @Test func findsAWordThatAMemoryNoLongerHas() {
+        let update = call(1, "update", ["id": "m", "content": "c2", "word": "v"], ["version": 2])
+        #expect(MemoryJudge.judge([stored, update, search(2, ["m"])]).says("by a word that it does not have"))
+        #expect(MemoryJudge.judge([stored, update, search(2, [])]).violationCount == 0)
+        #expect(MemoryJudge.judge([stored, update, search(2, ["m"], ["query": "v"])]).result == .valid)
+        #expect(MemoryJudge.judge([stored, update, call(2, "recall", ["query": "w"], ["m"])]).violationCount == 0)
+        let lost = call(1, "update", ["id": "m", "content": "c2", "word": "v"], .null, .unknown)
+        #expect(MemoryJudge.judge([stored, lost, search(2, ["m"])]).violationCount == 0, "changed later, if ever")
+        // It may have got its first word back.
+        let back = call(2, "update", ["id": "m", "content": "c", "word": "w"], .null, .unknown)
+        #expect(MemoryJudge.judge([stored, update, back, search(3, ["m"])]).violationCount == 0)
+        var slow = update
+        slow.completed = 10
+        #expect(MemoryJudge.judge([stored, slow, search(2, ["m"])]).violationCount == 0, "changed meanwhile")
+    }
+
+    @Test(arguments: 0..<10)
+    func findsADeletionThatDidNotLast(seed: Int) throws {
+        var calls = try history(seed: seed)
+        // The clients guess ids, so some deletions began before their store was acknowledged.
+        let deletion = try #require(
+            calls.first { deletion in
+                deletion.function == "delete" && deletion.outcome == .ok
+                    && calls.contains { $0.output["id"] == deletion.input && $0.completed < deletion.invoked }
+            })
+        let last = try #require(calls.indices.last)
+        calls[last].output = .array((calls[last].output.arrayValue ?? []) + [deletion.input])
+        #expect(MemoryJudge.judge(calls).says("memory \(deletion.input.text) was returned after its deletion"))
+    }
+
+    @Test func doesNotCallSilenceValid() {
+        #expect(MemoryJudge.judge([]).result == .unknown)
+        #expect(MemoryJudge.judge([stored]).result == .unknown)
+        #expect(MemoryJudge.judge([stored, search(1, [], ["query": "other"])]).result == .unknown)
+    }
+}

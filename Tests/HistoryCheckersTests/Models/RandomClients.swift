@@ -1,0 +1,133 @@
+import HistoryCheckers
+/// Clients of a pretend system, to make histories with known verdicts.
+///
+/// Each operation takes effect at one moment between its start and its end. Some are refused. The outcome of others is
+/// never known: they take effect at any later time, or never, and their worker goes on under a new number. The clients
+/// do not know what the operations mean.
+import JSON
+
+struct RandomClients {
+    struct Dice: RandomNumberGenerator {
+        var state: UInt64
+        /// SplitMix64.
+        mutating func next() -> UInt64 {
+            state &+= 0x9E37_79B9_7F4A_7C15
+            var mixed = (state ^ (state >> 30)) &* 0xBF58_476D_1CE4_E5B9
+            mixed = (mixed ^ (mixed >> 27)) &* 0x94D0_49BB_1331_11EB
+            return mixed ^ (mixed >> 31)
+        }
+        mutating func below(_ bound: Int) -> Int { Int.random(in: 0..<bound, using: &self) }
+        mutating func happens(percent: Int) -> Bool { below(100) < percent }
+    }
+    struct Request {
+        var function: String
+        var key: String?
+        var value: JSONValue = .null
+    }
+    struct Answer {
+        var value: JSONValue = .null
+        var index: UInt64?
+        /// Why it was refused; nil when it was not.
+        var refusal: String?
+    }
+    private struct Pending {
+        var process: Int
+        var request: Request
+        var answer: Answer?
+        var hasHappened = false
+    }
+
+    var dice: Dice
+    var clients = 5
+    var operations = 80
+    var unknownPercent = 8
+    var refusedPercent = 4
+    private var events: [Event] = []
+    private var now: Int64 = 0
+    private var nextProcess = 0
+
+    init(seed: Int) { dice = Dice(state: UInt64(seed) &* 7_919 &+ 17) }
+
+    private mutating func note(
+        _ kind: Event.Kind, _ process: Int, _ request: Request, _ value: JSONValue = .null, index: UInt64? = nil,
+        error: String? = nil
+    ) {
+        now += Int64(100_000 + dice.below(5_000_000))
+        events.append(
+            Event(
+                process: process, nanoseconds: now, kind: kind, function: request.function, key: request.key,
+                value: value, node: "n\(1 + dice.below(3))", error: error, index: index))
+    }
+
+    private mutating func noteEnd(_ process: Int, _ request: Request, _ answer: Answer?) {
+        if let answer, answer.refusal == nil {
+            note(.ok, process, request, answer.value, index: answer.index)
+        } else {
+            note(.fail, process, request, error: answer?.refusal)
+        }
+    }
+
+    /// - Parameters:
+    ///   - last: asked one after the other when everybody else is done.
+    ///   - ask: the next request of a process.
+    ///   - apply: what the system does; nil when it refuses without a word. Not every answer arrives.
+    mutating func calls(
+        last: [Request] = [], ask: (inout Dice, _ process: Int) -> Request,
+        apply: (Request, _ process: Int) -> Answer?
+    ) throws -> [Call] {
+        var pending = [Pending?](repeating: nil, count: clients)
+        var late: [Pending] = []
+        var begun = 0
+        var processes = Array(0..<clients)
+        nextProcess = clients
+        while begun < operations || pending.contains(where: { $0 != nil }) {
+            if !late.isEmpty, dice.happens(percent: 5) {
+                let lost = late.remove(at: dice.below(late.count))
+                if dice.happens(percent: 60) { _ = apply(lost.request, lost.process) }
+            }
+            let client = dice.below(clients)
+            guard let current = pending[client] else {
+                if begun == operations { continue }
+                begun += 1
+                let request = ask(&dice, processes[client])
+                pending[client] = Pending(process: processes[client], request: request)
+                note(.invoke, processes[client], request, request.value)
+                continue
+            }
+            if let lost = advance(current, &pending[client], apply) {
+                if !lost.hasHappened { late.append(lost) }
+                processes[client] = nextProcess
+                nextProcess += 1
+            }
+        }
+        for request in last {
+            note(.invoke, nextProcess, request, request.value)
+            noteEnd(nextProcess, request, apply(request, nextProcess))
+        }
+        return try Call.pair(events)
+    }
+
+    /// Lets one operation happen, or tells its client.
+    /// - Returns: the operation when its client will never know.
+    private mutating func advance(
+        _ current: Pending, _ slot: inout Pending?, _ apply: (Request, Int) -> Answer?
+    ) -> Pending? {
+        if dice.happens(percent: unknownPercent / 2) {
+            note(.info, current.process, current.request)
+            slot = nil
+            return current
+        }
+        if current.hasHappened {
+            noteEnd(current.process, current.request, current.answer)
+            slot = nil
+        } else if dice.happens(percent: refusedPercent) {
+            note(.fail, current.process, current.request)
+            slot = nil
+        } else {
+            slot = current
+            slot?.answer = apply(current.request, current.process)
+            slot?.hasHappened = true
+        }
+        return nil
+    }
+}

@@ -1,0 +1,35 @@
+import HistoryCheckers
+/// What the judge of repeated writes accepts and what it finds.
+import JSON
+import Testing
+
+struct RepeatJudgeTests {
+    private func again(_ output: JSONValue, _ outcome: Call.Outcome = .ok, error: String? = nil) -> Call {
+        Call(
+            process: 1, function: "again", input: 7, output: output, outcome: outcome, invoked: 0, completed: 1,
+            error: error)
+    }
+
+    @Test func acceptsTheFirstAnswerAndNodesThatCannotGiveOne() {
+        let busy = again(.null, .fail, error: "503 no leader")
+        let silent = again(.null, .unknown, error: "timed out")
+        #expect(RepeatJudge.judge([again(7), busy, silent]).result == .valid)
+    }
+
+    @Test func findsAKeyThatWasForgotten() {
+        #expect(RepeatJudge.judge([again(8)]).says("got another answer"))
+        #expect(RepeatJudge.judge([again(.null, .fail, error: "mismatch")]).says("refused when it was sent again"))
+        #expect(RepeatJudge.judge([again(.null, .fail, error: "404 not found")]).says("refused when it was sent again"))
+    }
+
+    @Test func findsKeysThatWereConfused() {
+        let refused = Call(
+            process: 1, function: "transfer", outcome: .fail, invoked: 0, completed: 1,
+            error: "422 {\"error\":\"Idempotency-Key was used before for a different request\"}")
+        #expect(RepeatJudge.judge([refused, again(7)]).says("confused the key"))
+    }
+
+    @Test func doesNotCallSilenceValid() {
+        #expect(RepeatJudge.judge([]).result == .unknown)
+    }
+}

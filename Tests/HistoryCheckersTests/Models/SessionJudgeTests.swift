@@ -1,0 +1,128 @@
+import HistoryCheckers
+/// What the judge of sessions accepts and what it finds.
+import JSON
+import Testing
+
+struct SessionJudgeTests {
+    /// Nodes that lag behind, and clients that tell them how much they have to know.
+    private struct Registers {
+        var latest: UInt64 = 0
+        var written: [String: [(index: UInt64, value: JSONValue)]] = [:]
+        /// By process: what it has seen or made.
+        var known: [Int: UInt64] = [:]
+
+        mutating func apply(_ request: RandomClients.Request, _ process: Int) -> RandomClients.Answer {
+            let key = request.key ?? ""
+            var dice = RandomClients.Dice(state: latest &* 31 &+ UInt64(process))
+            defer { known[process] = max(known[process] ?? 0, latest) }
+            guard request.function == "read" else {
+                latest += 1
+                written[key, default: []].append((latest, request.value))
+                return .init(index: latest)
+            }
+            let index = UInt64.random(in: (known[process] ?? 0)...latest, using: &dice)
+            known[process] = index
+            return .init(value: written[key]?.last { $0.index <= index }?.value ?? .null, index: index)
+        }
+    }
+
+    private func history(seed: Int) throws -> [Call] {
+        var clients = RandomClients(seed: seed)
+        clients.operations = 150
+        clients.unknownPercent = 4
+        var registers = Registers()
+        var next: Int64 = 0
+        return try clients.calls { dice, _ in
+            let key = "k\(dice.below(3))"
+            if dice.happens(percent: 50) { return .init(function: "read", key: key) }
+            next += 1
+            return .init(function: "write", key: key, value: .integer(next))
+        } apply: {
+            registers.apply($0, $1)
+        }
+    }
+
+    @Test(arguments: 0..<15)
+    func acceptsNodesThatLagWithinTheirPromise(seed: Int) throws {
+        let judgement = SessionJudge.judge(try history(seed: seed))
+        #expect(judgement.result == .valid, "\(judgement.json.text)")
+    }
+
+    private func call(
+        _ place: Int, _ function: String, _ value: JSONValue, _ index: UInt64?, process: Int = 1,
+        _ outcome: Call.Outcome = .ok
+    ) -> Call {
+        let isRead = function == "read"
+        return Call(
+            process: process, function: function, key: "k", input: isRead ? .null : value,
+            output: isRead ? value : .null,
+            outcome: outcome, invoked: 2 * place, completed: 2 * place + 1, index: index)
+    }
+
+    @Test func namesEachGuaranteeByIndex() {
+        // The values are those of another register each time, so only the indexes speak.
+        func judged(_ first: (String, UInt64), _ second: (String, UInt64)) -> Judgement {
+            var calls = [call(0, first.0, 1, first.1), call(1, second.0, 2, second.1)]
+            calls[1].key = "other"
+            return SessionJudge.judge(calls)
+        }
+        #expect(judged(("read", 7), ("read", 6)).says("monotonic reads"))
+        #expect(judged(("write", 7), ("read", 6)).says("read your writes"))
+        #expect(judged(("write", 7), ("write", 7)).says("monotonic writes"))
+        #expect(judged(("read", 7), ("write", 7)).says("writes follow reads"))
+        for (first, second) in [("read", "read"), ("write", "read")] {
+            #expect(judged((first, 7), (second, 7)).violationCount == 0)
+        }
+        for (first, second) in [("write", "write"), ("read", "write")] {
+            #expect(judged((first, 7), (second, 8)).violationCount == 0)
+        }
+    }
+
+    /// The node says that it has applied everything, and answers with what was there before.
+    @Test func findsOldValuesBehindNewIndexes() {
+        let writes = [call(0, "write", "old", 3, process: 2), call(1, "write", "new", 4, process: 1)]
+        #expect(SessionJudge.judge(writes + [call(2, "read", "new", 9)]).violationCount == 0)
+        #expect(SessionJudge.judge(writes + [call(2, "read", "old", 9)]).says("read your writes: by the values"))
+        #expect(SessionJudge.judge(writes + [call(2, "read", .null, 9)]).says("read your writes: by the values"))
+        let reads = writes + [call(2, "read", "new", 9, process: 3)]
+        #expect(
+            SessionJudge.judge(reads + [call(3, "read", "old", 9, process: 3)]).says("monotonic reads: by the values"))
+        #expect(SessionJudge.judge(reads + [call(3, "read", "old", 9, process: 4)]).violationCount == 0)
+    }
+
+    @Test func doesNotJudgeByValueWhatWasWrittenTwice() {
+        let writes = [
+            call(0, "write", "old", 3, process: 2), call(1, "write", "new", 4),
+            call(2, "write", "old", nil, process: 5, .unknown),
+        ]
+        #expect(SessionJudge.judge(writes + [call(3, "read", "old", 9)]).violationCount == 0)
+    }
+
+    @Test(arguments: 0..<10)
+    func findsANodeThatForgets(seed: Int) throws {
+        var calls = try history(seed: seed)
+        // The last read of a client that had written before it.
+        let number = try #require(
+            calls.lastIndex { read in
+                read.function == "read" && read.outcome == .ok
+                    && calls.contains {
+                        $0.function == "write" && $0.outcome == .ok && $0.process == read.process
+                            && $0.invoked < read.invoked
+                    }
+            })
+        calls[number].index = 0
+        #expect(SessionJudge.judge(calls).says("read your writes"))
+    }
+
+    @Test func doesNotCallSilenceValid() throws {
+        #expect(SessionJudge.judge([]).result == .unknown)
+        let calls = try history(seed: 1)
+        #expect(SessionJudge.judge(calls.filter { $0.function == "read" }).result == .unknown)
+        let unmarked = calls.map { call in
+            var call = call
+            call.index = nil
+            return call
+        }
+        #expect(SessionJudge.judge(unmarked).result == .unknown)
+    }
+}

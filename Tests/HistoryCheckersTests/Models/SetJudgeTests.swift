@@ -1,0 +1,165 @@
+import HistoryCheckers
+/// What the judge of growing sets accepts and what it finds.
+import JSON
+import Testing
+
+struct SetJudgeTests {
+    private func history(seed: Int, operations: Int = 80) throws -> [Call] {
+        var clients = RandomClients(seed: seed)
+        clients.operations = operations
+        var added = 0
+        var elements: [JSONValue] = []
+        let ends = [RandomClients.Request](repeating: .init(function: "read"), count: 3)
+        return try clients.calls(last: ends) { dice, _ in
+            if dice.happens(percent: 50) { return .init(function: "read") }
+            added += 1
+            return .init(function: "add", value: .integer(Int64(added)))
+        } apply: { request, _ in
+            if request.function == "read" { return .init(value: .array(elements)) }
+            elements.append(request.value)
+            return .init()
+        }
+    }
+
+    @Test(arguments: 0..<20)
+    func acceptsWhatACorrectSetDoes(seed: Int) throws {
+        let judgement = SetJudge.judge(try history(seed: seed))
+        #expect(judgement.result == .valid, "\(judgement.json.text)")
+    }
+
+    /// An acknowledged element, and the reads that began later.
+    private func knownElement(_ calls: [Call]) throws -> (value: JSONValue, reads: [Int]) {
+        let add = try #require(calls.first { $0.function == "add" && $0.outcome == .ok })
+        let reads = calls.indices.filter {
+            calls[$0].function == "read" && calls[$0].outcome == .ok && calls[$0].invoked > add.completed
+        }
+        return (add.input, reads)
+    }
+
+    private func remove(_ value: JSONValue, from read: inout Call) {
+        read.output = .array((read.output.arrayValue ?? []).filter { $0 != value })
+    }
+
+    @Test(arguments: 0..<5)
+    func findsALostElement(seed: Int) throws {
+        var calls = try history(seed: seed)
+        let known = try knownElement(calls)
+        for read in known.reads.suffix(2) { remove(known.value, from: &calls[read]) }
+        let judgement = SetJudge.judge(calls)
+        #expect(judgement.says("element \(known.value.text) is lost"))
+        let last = calls[try #require(known.reads.last)]
+        #expect(judgement.violations[0].events.contains(last.invoked), "the read that lacks it is the evidence")
+    }
+
+    /// Nobody knows whether it was added until a read has it; then it has to stay.
+    @Test func findsAnElementThatVanishes() {
+        let element: JSONValue = 7
+        let add = Call(process: 0, function: "add", input: element, outcome: .unknown, invoked: 0, completed: .max)
+        func judged(_ reads: [JSONValue]) -> Judgement {
+            let calls = reads.enumerated().map { number, found in
+                Call(
+                    process: 1, function: "read", output: found, outcome: .ok, invoked: 2 * number + 1,
+                    completed: 2 * number + 2)
+            }
+            return SetJudge.judge([add] + calls)
+        }
+        #expect(judged([[], [element], [element]]).violationCount == 0)
+        #expect(judged([[], []]).violationCount == 0)
+        #expect(judged([[], [element], []]).says("it was known, and the last reads lack it"))
+        #expect(judged([[element], [], [element]]).says("a later read has it again"))
+    }
+
+    @Test(arguments: 0..<5)
+    func findsAReadThatMissesAKnownElement(seed: Int) throws {
+        var calls = try history(seed: seed)
+        let known = try knownElement(calls)
+        remove(known.value, from: &calls[known.reads[known.reads.count / 2]])
+        let judgement = SetJudge.judge(calls)
+        #expect(judgement.says("a later read has it again"))
+        #expect(judgement.violationCount == 1)
+    }
+
+    @Test(arguments: 0..<5)
+    func findsElementsThatShouldNotBeThere(seed: Int) throws {
+        let base = try history(seed: seed)
+        let last = try #require(base.indices.last)
+        let elements = try #require(base[last].output.arrayValue)
+
+        var calls = base
+        calls[last].output = .array(elements + [999_999])
+        #expect(SetJudge.judge(calls).says("nobody added it"))
+
+        calls[last].output = .array(elements + [elements[0]])
+        #expect(SetJudge.judge(calls).says("in one read twice"))
+
+        calls = base
+        let add = try #require(calls.firstIndex { $0.function == "add" && $0.input == elements[0] })
+        calls[add].outcome = .fail
+        #expect(SetJudge.judge(calls).says("adding it had failed"))
+    }
+
+    @Test func findsReadsThatDisagreeAboutTheOrder() {
+        func add(_ value: JSONValue, _ process: Int, _ places: (Int, Int)) -> Call {
+            Call(
+                process: process, function: "add", input: value, outcome: .ok, invoked: places.0, completed: places.1)
+        }
+        func read(_ values: [JSONValue], _ process: Int, _ places: (Int, Int)) -> Call {
+            Call(
+                process: process, function: "read", output: .array(values), outcome: .ok, invoked: places.0,
+                completed: places.1)
+        }
+        let fork = SetJudge.judge([
+            add(1, 0, (0, 10)), add(2, 1, (1, 11)), read([1], 2, (2, 12)), read([2], 3, (3, 13)),
+            read([1, 2], 4, (14, 15)),
+        ])
+        #expect(fork.says("in different orders"))
+        // The first add had ended when the second began, so nobody can have the second alone.
+        let skipped = SetJudge.judge([
+            read([2], 2, (0, 12)), add(1, 0, (1, 2)), add(2, 1, (3, 4)), read([1, 2], 4, (14, 15)),
+        ])
+        #expect(skipped.says("no order explains the reads"))
+    }
+
+    @Test func doesNotCallSilenceValid() throws {
+        #expect(SetJudge.judge([]).result == .unknown)
+        let calls = try history(seed: 1)
+        #expect(SetJudge.judge(calls.filter { $0.function == "add" }).result == .unknown)
+        #expect(SetJudge.judge(calls.filter { $0.function == "read" && $0.output == .array([]) }).result == .unknown)
+    }
+
+    @Test func judgesEachKeyByItself() throws {
+        var calls = try history(seed: 3)
+        let others = try history(seed: 4).map { call in
+            var call = call
+            (call.key, call.process) = ("other", call.process + 1_000)
+            return call
+        }
+        calls = (calls + others).sorted { $0.invoked < $1.invoked }
+        #expect(SetJudge.judge(calls).result == .valid)
+    }
+
+    /// The judge decides this question exactly, so both have to agree on every history.
+    @Test func agreesWithEveryOrderTried() throws {
+        var counts = (right: 0, wrong: 0)
+        for seed in 0..<2_000 {
+            var calls = try history(seed: seed, operations: 4 + seed % 4)
+            calls.removeLast(2)
+            var dice = RandomClients.Dice(state: UInt64(seed))
+            let added = calls.filter { $0.function == "add" && $0.outcome != .fail }.map(\.input)
+            for number in calls.indices where calls[number].function == "read" && calls[number].outcome == .ok {
+                guard dice.happens(percent: 35) else { continue }
+                // A set has no order.
+                calls[number].output = .array(
+                    added.filter { _ in dice.happens(percent: 60) }.shuffled(using: &dice))
+            }
+            let isRight = OrderSearch.exists(calls, from: Set<JSONValue>()) { state, call in
+                if call.function == "add" { return state.union([call.input]) }
+                return call.outcome == .unknown || Set(call.output.arrayValue ?? []) == state ? state : nil
+            }
+            let judgement = SetJudge.judge(calls)
+            #expect((judgement.violationCount == 0) == isRight, "seed \(seed): \(calls)")
+            if isRight { counts.right += 1 } else { counts.wrong += 1 }
+        }
+        #expect(counts.right > 200 && counts.wrong > 200, "\(counts)")
+    }
+}

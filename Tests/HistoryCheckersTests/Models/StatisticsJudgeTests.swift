@@ -1,0 +1,72 @@
+import HistoryCheckers
+/// Which histories are not worth judging.
+import JSON
+import Testing
+
+struct StatisticsJudgeTests {
+    private func history(seed: Int) throws -> [Call] {
+        var clients = RandomClients(seed: seed)
+        return try clients.calls { dice, _ in
+            .init(function: dice.happens(percent: 50) ? "read" : "write", key: "k\(dice.below(4))", value: 1)
+        } apply: { _, _ in
+            .init()
+        }
+    }
+
+    private func doubts(_ calls: [Call], _ words: String) -> Bool {
+        let judgement = StatisticsJudge.judge(calls)
+        return judgement.result == .unknown && judgement.doubts.contains { $0.text.contains(words) }
+    }
+
+    @Test(arguments: 0..<10)
+    func acceptsALivelyHistory(seed: Int) throws {
+        let judgement = StatisticsJudge.judge(try history(seed: seed))
+        #expect(judgement.result == .valid, "\(judgement.json.text)")
+    }
+
+    @Test func doubtsHistoriesThatProveNothing() throws {
+        let calls = try history(seed: 1)
+        #expect(doubts([], "no successful read"))
+        #expect(doubts(calls.filter { $0.function == "read" }, "no successful change"))
+        #expect(doubts(calls.filter { $0.function == "write" }, "no successful read"))
+        let refused = calls.map { call in
+            var call = call
+            if call.function == "write" { call.outcome = .fail }
+            return call
+        }
+        #expect(doubts(refused, "calls of write succeeded"))
+        #expect(doubts(calls.filter { $0.key == "k1" }, "have the same one"))
+    }
+
+    @Test func readsTheStepsOfTransactions() {
+        func transaction(_ steps: JSONValue) -> [Call] {
+            [Call(process: 1, function: "txn", input: steps, outcome: .ok, invoked: 0, completed: 1)]
+        }
+        #expect(StatisticsJudge.judge(transaction([["append", 1, 2], ["r", 1, .null]])).result == .valid)
+        #expect(doubts(transaction([["r", 1, .null]]), "no successful change"))
+        #expect(doubts(transaction([["append", 1, 2]]), "no successful read"))
+    }
+
+    @Test func doubtsProcessesThatAreNotOne() throws {
+        var calls = try history(seed: 2)
+        let unknown = try #require(calls.firstIndex { $0.outcome == .unknown })
+        let process = calls[unknown].process
+        for number in calls.indices[(unknown + 1)...].prefix(1) { calls[number].process = process }
+        #expect(doubts(calls, "process \(process) went on after an operation of unknown outcome"))
+
+        calls = [(0, 5), (3, 8)].map {
+            Call(process: 1, function: "write", outcome: .ok, invoked: $0.0, completed: $0.1)
+        }
+        #expect(doubts(calls, "had two operations at the same time"))
+    }
+
+    @Test func findsImpossibleStamps() throws {
+        var calls = try history(seed: 3)
+        let number = try #require(calls.firstIndex { $0.outcome == .ok })
+        calls[number].endedNanoseconds = calls[number].invokedNanoseconds - 1
+        #expect(StatisticsJudge.judge(calls).says("ended before it began"))
+        calls = try history(seed: 3)
+        calls[number].completed = calls[number].invoked
+        #expect(StatisticsJudge.judge(calls).says("ended before it began"))
+    }
+}

@@ -1,0 +1,129 @@
+import HistoryCheckers
+/// What the judge of watchers accepts and what it finds.
+import JSON
+import Testing
+
+struct WatchJudgeTests {
+    /// Writes by many clients; then each watcher is told of a stretch of what happened.
+    private func history(seed: Int) throws -> [Call] {
+        var clients = RandomClients(seed: seed)
+        var log: [RandomClients.Request] = []
+        var next: Int64 = 0
+        var calls = try clients.calls { dice, _ in
+            next += 1
+            return .init(function: "write", key: "k\(dice.below(3))", value: .integer(next))
+        } apply: { request, _ in
+            log.append(request)
+            return .init(index: UInt64(log.count))
+        }
+        for watcher in 0..<3 {
+            for index in (1 + clients.dice.below(10))...(log.count - clients.dice.below(10)) {
+                calls.append(event(calls, watcher, index, log[index - 1]))
+            }
+        }
+        return calls
+    }
+
+    private func event(_ calls: [Call], _ watcher: Int, _ index: Int, _ write: RandomClients.Request) -> Call {
+        let place = 10_000 + 2 * calls.count
+        let value: JSONValue = [
+            "watcher": .string("w\(watcher)"), "index": .integer(Int64(index)), "key": .string(write.key ?? ""),
+            "value": write.value, "delivery": .string("w\(watcher)-\(index)"),
+        ]
+        return Call(
+            process: 1_000 + watcher, function: "event", input: value, outcome: .ok, invoked: place,
+            completed: place + 1)
+    }
+
+    @Test(arguments: 0..<15)
+    func acceptsStretchesOfOneSequence(seed: Int) throws {
+        let judgement = WatchJudge.judge(try history(seed: seed))
+        #expect(judgement.result == .valid, "\(judgement.json.text)")
+    }
+
+    /// The place of an event in the middle of what the first watcher was told, about an acknowledged write.
+    private func middle(_ calls: [Call]) throws -> Int {
+        let acknowledged = Set(calls.filter { $0.function == "write" && $0.outcome == .ok }.compactMap(\.index))
+        let events = calls.indices.filter { place in
+            calls[place].input["watcher"] == "w0"
+                && acknowledged.contains(UInt64(calls[place].input["index"]?.integerValue ?? 0))
+        }
+        return events[events.count / 2]
+    }
+
+    private func moved(_ call: Call, to place: Int) -> Call {
+        var call = call
+        (call.invoked, call.completed) = (place, place + 1)
+        return call
+    }
+
+    @Test(arguments: 0..<5)
+    func findsGapsRepeatsAndDisorder(seed: Int) throws {
+        let calls = try history(seed: seed)
+        let place = try middle(calls)
+        var changed = calls
+        changed.remove(at: place)
+        #expect(WatchJudge.judge(changed).says("was told of earlier and later writes"))
+        #expect(WatchJudge.judge(changed).violationCount == 1)
+
+        changed = calls
+        changed.insert(moved(calls[place], to: calls[place].completed + 1), at: place + 1)
+        #expect(WatchJudge.judge(changed).says("twice"))
+        let repeated = WatchJudge.judge(changed, allowsRepeats: true)
+        #expect(repeated.result == .valid)
+        #expect(repeated.facts.contains { $0.name == "repeated_events" && $0.value == 1 })
+
+        var content = try #require(changed[place + 1].input.objectValue)
+        content["delivery"] = "another"
+        changed[place + 1].input = .object(content)
+        #expect(WatchJudge.judge(changed, allowsRepeats: true).says("not as the same delivery"))
+
+        // Two that came without any number are no proof of being the same.
+        content["delivery"] = JSONValue.null
+        for number in [place, place + 1] { changed[number].input = .object(content) }
+        #expect(WatchJudge.judge(changed, allowsRepeats: true).says("not as the same delivery"))
+
+        changed = calls
+        changed.swapAt(place, place + 1)
+        #expect(WatchJudge.judge(changed, allowsRepeats: true).says("was told of index"))
+    }
+
+    /// Two watchers, three writes: the second of unknown outcome, and one that failed.
+    private func small(_ told: [[(index: Int, value: JSONValue)]]) -> Judgement {
+        var calls = [
+            Call(process: 0, function: "write", key: "k", input: "a", outcome: .ok, invoked: 0, completed: 1, index: 1),
+            Call(process: 1, function: "write", key: "k", input: "b", outcome: .unknown, invoked: 2, completed: .max),
+            Call(process: 2, function: "write", key: "k", input: "c", outcome: .ok, invoked: 4, completed: 5, index: 3),
+            Call(process: 3, function: "write", key: "k", input: "d", outcome: .ok, invoked: 6, completed: 7, index: 4),
+            Call(process: 4, function: "write", key: "k", input: "x", outcome: .fail, invoked: 8, completed: 9),
+        ]
+        for (watcher, events) in told.enumerated() {
+            for (index, value) in events {
+                calls.append(event(calls, watcher, index, .init(function: "write", key: "k", value: value)))
+            }
+        }
+        return WatchJudge.judge(calls)
+    }
+
+    @Test func findsEventsThatNobodyCaused() {
+        let all: [(Int, JSONValue)] = [(1, "a"), (2, "b"), (3, "c"), (4, "d")]
+        #expect(small([all, all]).result == .valid)
+        #expect(small([[(1, "a"), (3, "c"), (4, "d")]]).result == .valid, "the unknown write never happened")
+        #expect(small([all + [(5, "x")]]).says("about a write that failed"))
+        #expect(small([all + [(5, "y")]]).says("something that nobody wrote"))
+        #expect(small([all + [(5, "a")]]).says("acknowledged at another index"))
+        #expect(small([[(1, "a"), (3, "b"), (4, "d")]]).says("another value than was written"))
+    }
+
+    @Test func findsWatchersThatDisagree() {
+        let all: [(Int, JSONValue)] = [(1, "a"), (2, "b"), (3, "c"), (4, "d")]
+        #expect(small([all, [(1, "a"), (3, "c"), (4, "d")]]).says("watcher w1 was not told of index 2"))
+        #expect(small([all, [(3, "c"), (4, "d")]]).result == .valid, "it came later")
+    }
+
+    @Test func doesNotCallSilenceValid() throws {
+        #expect(WatchJudge.judge([]).result == .unknown)
+        #expect(WatchJudge.judge(try history(seed: 1).filter { $0.function == "write" }).result == .unknown)
+        #expect(small([[(1, "a"), (2, "b")]]).result == .unknown, "no acknowledged write lies between")
+    }
+}

@@ -1,0 +1,127 @@
+/// Histories of registers whose verdict is known: valid ones, and each way of spoiling one.
+///
+/// A spoiled history contains a false answer that no order can explain. Written values are unique where that depends on
+/// it.
+
+import HistoryCheckers
+import JSON
+
+struct RegisterRun {
+    var run: SyntheticRun
+    var keyCount = 1
+    /// 0: every value is written once.
+    var valueCount = 0
+
+    init(seed: UInt64, operationCount: Int = 40) {
+        run = SyntheticRun(random: HistoryRandom(seed: seed))
+        run.operationCount = operationCount
+    }
+
+    mutating func events() -> [Event] {
+        var registers: [String: JSONValue] = [:]
+        var written: Int64 = 0
+        let (keyCount, valueCount) = (keyCount, valueCount)
+        func fresh(_ random: inout HistoryRandom) -> JSONValue {
+            written += 1
+            return .integer(valueCount == 0 ? written : Int64(random.below(valueCount)))
+        }
+        return run.events { random in
+            let key = "k\(random.below(keyCount))"
+            switch random.below(4) {
+            case 0, 1: return SyntheticRun.Request(function: "read", key: key, value: .null)
+            case 2: return SyntheticRun.Request(function: "write", key: key, value: fresh(&random))
+            default:
+                // What is there at this moment is often still there when the request arrives.
+                let old = valueCount == 0 ? registers[key] ?? .null : .integer(Int64(random.below(valueCount)))
+                return SyntheticRun.Request(function: "cas", key: key, value: [old, fresh(&random)])
+            }
+        } apply: { request in
+            let key = request.key ?? ""
+            let there = registers[key] ?? .null
+            switch request.function {
+            case "read": return SyntheticRun.Answer(value: there, isChange: false)
+            case "write": registers[key] = request.value
+            default:
+                guard let pair = request.value.arrayValue, pair[0] == there else {
+                    return SyntheticRun.Answer(value: nil, isChange: true)
+                }
+                registers[key] = pair[1]
+            }
+            return SyntheticRun.Answer(value: request.value, isChange: true)
+        }
+    }
+}
+
+/// Ways to spoil a valid history in which every value is written once. Each finds a place where the lie is certain to
+/// be one, and returns nil when the history has none.
+enum RegisterLie: CaseIterable {
+    case phantomValue, staleRead, lostWrite, reorderedReads, splitBrain, failedWriteSeen
+
+    func applied(to events: [Event], _ random: inout HistoryRandom) throws -> [Event]? {
+        let calls = try Call.pair(events)
+        let reads = calls.filter { $0.function == "read" && $0.outcome == .ok }
+        let writes = calls.filter { $0.function == "write" && $0.outcome == .ok }
+        var events = events
+        switch self {
+        case .phantomValue:
+            guard let read = reads.randomElement(using: &random) else { return nil }
+            events[read.completed].value = 9_999
+        case .staleRead:
+            // Overwritten before the read began, by a write that began after the old value was there.
+            for read in reads.shuffled(using: &random) {
+                let before = writes.filter { $0.key == read.key && $0.completed < read.invoked }
+                for old in before where before.contains(where: { $0.invoked > old.completed }) {
+                    events[read.completed].value = old.input
+                    return events
+                }
+            }
+            return nil
+        case .lostWrite:
+            // A write that was acknowledged between that of a value and a read of it.
+            for read in reads.shuffled(using: &random) {
+                guard
+                    let source = writes.first(where: {
+                        $0.key == read.key && $0.input == read.output && $0.completed < read.invoked
+                    })
+                else { continue }
+                return inserting(into: events, at: source.completed + 1, key: read.key, "write", 7_777)
+            }
+            return nil
+        case .reorderedReads:
+            for second in reads.shuffled(using: &random) {
+                for first in reads where first.key == second.key && first.completed < second.invoked {
+                    guard let old = writes.first(where: { $0.input == first.output && $0.key == first.key }),
+                        let new = writes.first(where: { $0.input == second.output && $0.key == first.key }),
+                        old.completed < new.invoked
+                    else { continue }
+                    events[first.completed].value = second.output
+                    events[second.completed].value = first.output
+                    return events
+                }
+            }
+            return nil
+        case .splitBrain:
+            // Two swaps found the same value, which was there once.
+            guard let swap = calls.filter({ $0.function == "cas" && $0.outcome == .ok }).randomElement(using: &random),
+                let pair = swap.input.arrayValue
+            else { return nil }
+            return inserting(into: events, at: swap.completed + 1, key: swap.key, "cas", [pair[0], 7_777])
+        case .failedWriteSeen:
+            guard let read = reads.last,
+                let write = calls.last(where: { $0.function == "write" && $0.outcome == .fail && $0.key == read.key })
+            else { return nil }
+            events[read.completed].value = write.input
+        }
+        return events
+    }
+
+    private func inserting(
+        into events: [Event], at place: Int, key: String?, _ function: String, _ value: JSONValue
+    ) -> [Event] {
+        let time = events[place - 1].nanoseconds
+        let added = [Event.Kind.invoke, .ok].map {
+            Event(process: 1_000, nanoseconds: time, kind: $0, function: function, key: key, value: value)
+        }
+        return Array(events[..<place]) + added + Array(events[place...])
+    }
+}

@@ -1,0 +1,110 @@
+/// Clients at work on a correct object: histories that are valid by construction.
+///
+/// Every answer is one that the object gave at some moment between the request and the reply.
+
+import HistoryCheckers
+import JSON
+
+/// Numbers that look random and are the same in every run.
+struct HistoryRandom: RandomNumberGenerator {
+    private var state: UInt64
+    init(seed: UInt64) { state = seed &* 0x9e37_79b9_7f4a_7c15 &+ 0x1234_5678 }
+
+    mutating func next() -> UInt64 {
+        state &+= 0x9e37_79b9_7f4a_7c15
+        var mixed = state
+        mixed = (mixed ^ (mixed >> 30)) &* 0xbf58_476d_1ce4_e5b9
+        mixed = (mixed ^ (mixed >> 27)) &* 0x94d0_49bb_1331_11eb
+        return mixed ^ (mixed >> 31)
+    }
+    mutating func below(_ limit: Int) -> Int { Int(next() >> 33) % limit }
+    mutating func happens(perThousand: Int) -> Bool { below(1_000) < perThousand }
+}
+
+struct SyntheticRun {
+    struct Request {
+        var function: String
+        var key: String?
+        var value: JSONValue
+    }
+    struct Answer {
+        /// nil: refused, nothing happened.
+        var value: JSONValue?
+        /// Has a place of its own in the log.
+        var isChange: Bool
+    }
+    private enum Phase {
+        case idle
+        case begun(Request)
+        case done(Request, Answer, index: UInt64)
+    }
+
+    var random: HistoryRandom
+    var workerCount = 4
+    var operationCount = 40
+    /// Of the operations, before they take effect as often as after.
+    var unknownPerThousand = 0
+    /// Refused before anything happened.
+    var failPerThousand = 0
+
+    /// - Parameter apply: the object; called once for each request that takes effect, in the order in which they do.
+    mutating func events(
+        next: (inout HistoryRandom) -> Request, apply: (Request) -> Answer
+    ) -> [Event] {
+        var events: [Event] = []
+        var phases = Array(repeating: Phase.idle, count: workerCount)
+        var processes = Array(0..<workerCount)
+        var late: [Request] = []
+        var begun = 0
+        var index: UInt64 = 0
+        func note(_ kind: Event.Kind, _ worker: Int, _ request: Request, _ value: JSONValue, index: UInt64? = nil) {
+            events.append(
+                Event(
+                    process: processes[worker], nanoseconds: Int64(events.count) * 1_000, kind: kind,
+                    function: request.function, key: request.key, value: value, index: index))
+        }
+        func effect(_ request: Request) -> Answer {
+            let answer = apply(request)
+            if answer.isChange, answer.value != nil { index += 1 }
+            return answer
+        }
+        while true {
+            // What was given up on may still arrive.
+            if !late.isEmpty, random.happens(perThousand: 100) { _ = effect(late.removeFirst()) }
+            let worker = random.below(workerCount)
+            switch phases[worker] {
+            case .idle:
+                if begun == operationCount {
+                    if phases.allSatisfy({ if case .idle = $0 { true } else { false } }) { return events }
+                    continue
+                }
+                begun += 1
+                let request = next(&random)
+                note(.invoke, worker, request, request.value)
+                phases[worker] = .begun(request)
+            case .begun(let request):
+                if random.happens(perThousand: failPerThousand) {
+                    note(.fail, worker, request, request.value)
+                    phases[worker] = .idle
+                } else if random.happens(perThousand: unknownPerThousand / 2) {
+                    late.append(request)
+                    note(.info, worker, request, request.value)
+                    phases[worker] = .idle
+                    processes[worker] += workerCount
+                } else {
+                    phases[worker] = .done(request, effect(request), index: index)
+                }
+            case .done(let request, let answer, let index):
+                phases[worker] = .idle
+                if random.happens(perThousand: unknownPerThousand / 2) {
+                    note(.info, worker, request, request.value)
+                    processes[worker] += workerCount
+                } else if let value = answer.value {
+                    note(.ok, worker, request, value, index: index)
+                } else {
+                    note(.fail, worker, request, request.value)
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,122 @@
+"""Real nodes in scratch directories, and a real browser to look at them."""
+import contextlib
+import json
+import os
+import pathlib
+import re
+import shutil
+import socket
+import subprocess
+import tempfile
+import time
+import urllib.error
+import urllib.request
+
+from playwright.sync_api import sync_playwright
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+MNEME = os.path.abspath(os.environ.get("MNEME", ROOT / ".build/release/mneme"))
+CACHE = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
+PATIENCE_SECONDS = 60
+
+
+def until(what, find, seconds=PATIENCE_SECONDS):
+    """Returns the first true value of `find`."""
+    deadline = time.monotonic() + seconds
+    while not (found := find()):
+        if time.monotonic() > deadline:
+            raise TimeoutError(f"never happened: {what}")
+        time.sleep(0.05)
+    return found
+
+
+class Program:
+    """A run of `mneme` with a home of its own. It finds the embedding model where the user's nodes do."""
+
+    def __init__(self, *arguments, home=None):
+        self.scratch = tempfile.TemporaryDirectory(prefix="mneme-console-")
+        self.home = home or self.scratch.name
+        self.output = pathlib.Path(self.scratch.name, "output")
+        environment = {"PATH": os.environ["PATH"], "HOME": self.home, "XDG_CACHE_HOME": CACHE}
+        if "MNEME_MODEL_DIR" in os.environ:
+            environment["MNEME_MODEL_DIR"] = os.environ["MNEME_MODEL_DIR"]
+        with self.output.open("w") as output:
+            self.process = subprocess.Popen(
+                [MNEME, *arguments], cwd=self.scratch.name, env=environment, stdin=subprocess.DEVNULL, stdout=output,
+                stderr=output)
+
+    def printed(self, pattern):
+        """Waits for the output to match, and returns the first group."""
+        def find():
+            has_ended = self.process.poll() is not None
+            found = re.search(pattern, self.output.read_text())
+            assert found or not has_ended, self.output.read_text()
+            return found
+        return until(pattern, find)[1]
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.process.kill()
+        self.process.wait()
+        self.scratch.cleanup()
+
+
+class Node(Program):
+    def __init__(self, *flags):
+        super().__init__("serve", "--port", "0", "--exit-with-parent", *flags)
+        self.key = None
+
+    @property
+    def url(self):
+        return self.printed(r"ready: (http://\S+) ")
+
+    def call(self, method, path, body=None, agent=None):
+        """Returns the JSON of the answer, and fails on a refusal. A path without a leading slash is under /api/v1."""
+        headers = {"Content-Type": "application/json", "X-Agent-Id": agent, "X-API-Key": self.key}
+        request = urllib.request.Request(
+            self.url + (path if path.startswith("/") else "/api/v1/" + path), method=method,
+            data=None if body is None else json.dumps(body).encode(),
+            headers={name: value for name, value in headers.items() if value})
+        try:
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=300) as answer:
+                return json.load(answer)
+        except urllib.error.HTTPError as error:
+            raise AssertionError(f"{method} {path}: {error.code} {error.read().decode()}") from None
+
+    def store(self, title, content="Some text.", agent="ada", **fields):
+        return self.call("POST", "memories", {"title": title, "content": content, **fields}, agent).get("id")
+
+    def status(self):
+        return self.call("GET", "/cluster/v1/status")
+
+
+@contextlib.contextmanager
+def cluster():
+    """Three nodes that agree on a leader."""
+    with contextlib.ExitStack() as stack:
+        sockets = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(3)]
+        peers = [f"--peer={place + 1}=127.0.0.1:{held.getsockname()[1]}" for place, held in enumerate(sockets)]
+    with contextlib.ExitStack() as stack:
+        nodes = [stack.enter_context(Node(f"--node-id={number}", "--no-embeddings", *peers)) for number in (1, 2, 3)]
+        until("a leader", lambda: all(node.status()["leader_id"] for node in nodes))
+        yield nodes
+
+
+@contextlib.contextmanager
+def chromium():
+    path = shutil.which("chromium")
+    assert path, "chromium is not on the PATH; on Debian: apt-get install chromium"
+    with sync_playwright() as playwright:
+        yield playwright.chromium.launch(executable_path=path)
+
+
+def new_page(browser, **options):
+    """With CONSOLE_FROM_SOURCE set, the page's files come from the source tree, so that an edit needs no build."""
+    context = browser.new_context(**{"viewport": {"width": 1280, "height": 800}, "locale": "en-GB", **options})
+    context.set_default_timeout(PATIENCE_SECONDS * 1000)
+    if os.environ.get("CONSOLE_FROM_SOURCE"):
+        context.route("**/console/**", lambda route: route.fulfill(
+            path=ROOT / "Sources/Server/Console/CConsolePage/page" / (route.request.url.split("/console/")[1] or "index.html")))
+    return context.new_page()

@@ -1,0 +1,100 @@
+# For `promtool test rules`: an hour in which all is well fires nothing, and one in which all is wrong fires every alert.
+rule_files: [../../../packaging/monitoring/alerts.yml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="mneme", instance="a"}', values: 1x60}
+      - {series: 'mneme_build_info{job="mneme", instance="a", cluster_id="m"}', values: 1x60}
+      - {series: 'mneme_build_info{job="mneme", instance="b", cluster_id="m", cluster_identity="1"}', values: 1x60}
+      - {series: 'mneme_build_info{job="mneme-other", instance="c", cluster_id="n", cluster_identity="2"}', values: 1x60}
+      - {series: 'mneme_raft_is_leader{job="mneme", instance="b"}', values: 1x60}
+      - {series: 'mneme_raft_has_leader{job="mneme", instance="a"}', values: 1x60}
+      - {series: 'mneme_raft_is_leader{job="mneme-other", instance="c"}', values: 1x60}
+      - {series: 'mneme_raft_follower_silence_seconds{job="mneme", instance="b", follower="1"}', values: 0.1x60}
+      - {series: 'mneme_raft_commit_index{job="mneme", instance="b"}', values: 100+100x60}
+      - {series: 'mneme_raft_applied_index{job="mneme", instance="a"}', values: 50+100x60}
+      - {series: 'mneme_raft_term{job="mneme", instance="a"}', values: 2x60}
+      - {series: 'mneme_storage_low{job="mneme", instance="a"}', values: 0x60}
+      - {series: 'mneme_raft_storage_free_bytes{job="mneme", instance="a"}', values: 9000-1x60}
+      - {series: 'mneme_raft_storage_wanted_bytes{job="mneme", instance="a"}', values: 1000x60}
+      - {series: 'mneme_storage_budget_bytes{job="mneme", instance="a", part="snapshots"}', values: 900x60}
+      - {series: 'mneme_storage_bytes{job="mneme", instance="a", part="database"}', values: 500x60}
+      - {series: 'mneme_storage_problem{job="mneme", instance="a", kind="log"}', values: 0x60}
+      - {series: 'mneme_raft_log_sync_seconds_bucket{job="mneme", instance="a", le="0.01"}', values: 0+100x60}
+      - {series: 'mneme_raft_log_sync_seconds_bucket{job="mneme", instance="a", le="1.0"}', values: 0+100x60}
+      - {series: 'mneme_raft_log_sync_seconds_bucket{job="mneme", instance="a", le="+Inf"}', values: 0+100x60}
+      - {series: 'mneme_http_request_seconds_bucket{job="mneme", instance="a", route="GET /api/v1/memories/{id}", le="0.1"}', values: 0+100x60}
+      - {series: 'mneme_http_request_seconds_bucket{job="mneme", instance="a", route="GET /api/v1/memories/{id}", le="5.0"}', values: 0+100x60}
+      - {series: 'mneme_http_request_seconds_bucket{job="mneme", instance="a", route="GET /api/v1/memories/{id}", le="+Inf"}', values: 0+100x60}
+      - {series: 'mneme_http_requests_total{job="mneme", instance="a", status="2xx"}', values: 0+100x60}
+      - {series: 'mneme_http_requests_total{job="mneme", instance="a", status="5xx"}', values: 0+1x60}
+      - {series: 'mneme_clock_offset_seconds{job="mneme", instance="a"}', values: 0.2x60}
+      - {series: 'mneme_tls_certificate_expiry_timestamp_seconds{job="mneme", instance="a", use="nodes"}', values: 9000000x60}
+      - {series: 'mneme_tls_files_refused{job="mneme", instance="a", use="nodes"}', values: 0x60}
+      - {series: 'mneme_keys_open_to_network{job="mneme", instance="a"}', values: 0x60}
+      - {series: 'process_open_fds{job="mneme", instance="a"}', values: 100x60}
+      - {series: 'process_max_fds{job="mneme", instance="a"}', values: 1000x60}
+      - {series: 'mneme_peer_lag_seconds{job="mneme", instance="a", peer="p"}', values: 5x60}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 55m
+        exp_samples: []
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="mneme", instance="a"}', values: 0x60}
+      - {series: 'mneme_build_info{job="mneme", instance="a", cluster_id="m"}', values: 1x60}
+      - {series: 'mneme_build_info{job="mneme", instance="b", cluster_id="m.1"}', values: 1x60}
+      - {series: 'mneme_build_info{job="mneme-other", instance="c", cluster_id="n", cluster_identity="2"}', values: 1x60}
+      - {series: 'mneme_build_info{job="mneme-other", instance="d", cluster_id="n", cluster_identity="3"}', values: 1x60}
+      - {series: 'mneme_raft_is_leader{job="mneme", instance="b"}', values: 1x60}
+      - {series: 'mneme_raft_has_leader{job="mneme", instance="a"}', values: 0x60}
+      - {series: 'mneme_raft_is_leader{job="mneme-other", instance="c"}', values: 0x60}
+      - {series: 'mneme_raft_follower_silence_seconds{job="mneme", instance="b", follower="1"}', values: 60x60}
+      - {series: 'mneme_raft_commit_index{job="mneme", instance="b"}', values: 100+100x60}
+      - {series: 'mneme_raft_applied_index{job="mneme", instance="a"}', values: 50+10x60}
+      - {series: 'mneme_raft_term{job="mneme", instance="a"}', values: 2+1x60}
+      - {series: 'mneme_storage_low{job="mneme", instance="a"}', values: 1x60}
+      - {series: 'mneme_raft_storage_free_bytes{job="mneme", instance="a"}', values: 9000-100x60}
+      - {series: 'mneme_raft_storage_wanted_bytes{job="mneme", instance="a"}', values: 1000x60}
+      - {series: 'mneme_storage_budget_bytes{job="mneme", instance="a", part="snapshots"}', values: 100x60}
+      - {series: 'mneme_storage_bytes{job="mneme", instance="a", part="database"}', values: 500x60}
+      - {series: 'mneme_storage_problem{job="mneme", instance="a", kind="log"}', values: 1x60}
+      - {series: 'mneme_raft_log_sync_seconds_bucket{job="mneme", instance="a", le="0.01"}', values: 0+50x60}
+      - {series: 'mneme_raft_log_sync_seconds_bucket{job="mneme", instance="a", le="1.0"}', values: 0+100x60}
+      - {series: 'mneme_raft_log_sync_seconds_bucket{job="mneme", instance="a", le="+Inf"}', values: 0+100x60}
+      - {series: 'mneme_http_request_seconds_bucket{job="mneme", instance="a", route="GET /api/v1/memories/{id}", le="0.1"}', values: 0+50x60}
+      - {series: 'mneme_http_request_seconds_bucket{job="mneme", instance="a", route="GET /api/v1/memories/{id}", le="5.0"}', values: 0+100x60}
+      - {series: 'mneme_http_request_seconds_bucket{job="mneme", instance="a", route="GET /api/v1/memories/{id}", le="+Inf"}', values: 0+100x60}
+      - {series: 'mneme_http_requests_total{job="mneme", instance="a", status="2xx"}', values: 0+100x60}
+      - {series: 'mneme_http_requests_total{job="mneme", instance="a", status="5xx"}', values: 0+20x60}
+      - {series: 'mneme_clock_offset_seconds{job="mneme", instance="a"}', values: -30x60}
+      - {series: 'mneme_tls_certificate_expiry_timestamp_seconds{job="mneme", instance="a", use="nodes"}', values: 90000x60}
+      - {series: 'mneme_tls_files_refused{job="mneme", instance="a", use="nodes"}', values: 1x60}
+      - {series: 'mneme_keys_open_to_network{job="mneme", instance="a"}', values: 1x60}
+      - {series: 'process_open_fds{job="mneme", instance="a"}', values: 900x60}
+      - {series: 'process_max_fds{job="mneme", instance="a"}', values: 1000x60}
+      - {series: 'mneme_peer_lag_seconds{job="mneme", instance="a", peer="p"}', values: 1000x60}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 55m
+        exp_samples:
+          - {labels: '{alertname="MnemeNoLeader"}', value: 1}
+          - {labels: '{alertname="MnemeTwoClusters"}', value: 2}
+          - {labels: '{alertname="MnemeNodeDown"}', value: 1}
+          - {labels: '{alertname="MnemeNodeCutOff"}', value: 1}
+          - {labels: '{alertname="MnemeFollowerSilent"}', value: 1}
+          - {labels: '{alertname="MnemeNodeBehind"}', value: 1}
+          - {labels: '{alertname="MnemeFrequentElections"}', value: 1}
+          - {labels: '{alertname="MnemeWritesRefused"}', value: 1}
+          - {labels: '{alertname="MnemeDiskFilling"}', value: 1}
+          - {labels: '{alertname="MnemeNoRoomForSnapshot"}', value: 1}
+          - {labels: '{alertname="MnemeStorageProblem"}', value: 1}
+          - {labels: '{alertname="MnemeSlowDisk"}', value: 1}
+          - {labels: '{alertname="MnemeSlowRequests"}', value: 1}
+          - {labels: '{alertname="MnemeErrors"}', value: 1}
+          - {labels: '{alertname="MnemeClockOff"}', value: 1}
+          - {labels: '{alertname="MnemeCertificateExpiring"}', value: 1}
+          - {labels: '{alertname="MnemeCertificateRefused"}', value: 1}
+          - {labels: '{alertname="MnemeOpenToNetwork"}', value: 1}
+          - {labels: '{alertname="MnemeFilesRunningOut"}', value: 1}
+          - {labels: '{alertname="MnemeFederationBehind"}', value: 1}

@@ -1,0 +1,37 @@
+/// The bridge passes on what has its secret, and nothing else.
+import Client
+import HTTPServer
+import Testing
+
+@testable import PersonalNode
+@testable import TestSupport
+
+struct ConsoleBridgeTests {
+    @Test func `only a request with the secret reaches the node, with its condition and the node's key`() async throws {
+        let echo: HTTPServer.Handler = { request in
+            let parts = [
+                request.method, request.path, request.rawQuery, request.headers["if-match"],
+                request.headers["x-api-key"], String(decoding: request.body, as: UTF8.self),
+            ]
+            return APIResponse(
+                status: 409, headers: APIHeaders([("etag", "\"8\"")]),
+                body: Array(parts.map { $0 ?? "-" }.joined(separator: " ").utf8))
+        }
+        try await withListener(handler: echo) { port, _ in
+            let bridge = ConsoleBridge(apiKey: "own") { Endpoint(host: "127.0.0.1", port: port) }
+            var request = APIRequest(
+                method: "PUT", path: "/a", rawQuery: "b=c", headers: APIHeaders([("if-match", "\"7\"")]),
+                body: Array("{}".utf8))
+            for key in [nil, "", String(bridge.secret.dropLast()), String(bridge.secret.dropLast()) + "x"] {
+                request.headers["x-api-key"] = key
+                #expect(await bridge.respond(to: request).status == 401)
+            }
+            request.headers["x-api-key"] = bridge.secret
+            let answer = await bridge.respond(to: request)
+            #expect(answer.status == 409 && answer.headers["etag"] == "\"8\"")
+            #expect(answer.text == #"PUT /a b=c "7" own {}"#)
+            request.headers["origin"] = "http://other.example"
+            #expect(await bridge.respond(to: request).status == 403)
+        }
+    }
+}

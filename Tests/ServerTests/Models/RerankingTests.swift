@@ -1,0 +1,264 @@
+/// What a reranker changes in a recall, and what it must not.
+import Dispatch
+import Foundation
+import JSON
+import Logging
+import Synchronization
+import Testing
+
+@testable import API
+@testable import HTTPServer
+@testable import Operations
+@testable import Server
+@testable import TestSupport
+
+/// A text's logit is the number in it.
+private final class NumberReranker: TextReranking {
+    let name = "numbers"
+    let isMultilingual: Bool
+    let seen = Mutex<[String]>([])
+    /// After so many texts of a recall it waits to be let go.
+    let holdsAfter: Int?
+    let gate = DispatchSemaphore(value: 0)
+    let (held, onHold) = AsyncStream<Void>.makeStream()
+
+    init(holdsAfter: Int? = nil, isMultilingual: Bool = false) {
+        self.holdsAfter = holdsAfter
+        self.isMultilingual = isMultilingual
+    }
+
+    func score(_ texts: [String], for question: String, take: ([Float]) -> Bool) {
+        for (index, text) in texts.enumerated() {
+            if index == holdsAfter {
+                onHold.yield()
+                _ = gate.wait(timeout: .now() + 60)
+            }
+            seen.withLock { $0.append(text) }
+            guard take([Float(text.filter(\.isNumber)) ?? .nan]) else { return }
+        }
+    }
+}
+
+@Suite struct RerankingTests {
+    /// The longer a title, the lower its rank by words, and the higher its number.
+    private static let titles = (1...6).map { "sea \($0)" + String(repeating: " x", count: $0 - 1) }
+    private static let recall = "GET recall?context=sea&namespace=ops"
+
+    private static func run(
+        _ reranker: NumberReranker = NumberReranker(), multilingual: NumberReranker? = nil,
+        _ change: (inout RerankingService.Options) -> Void = { _ in },
+        body: (KeyedNode) async throws -> Void
+    ) async throws {
+        var options = RerankingService.Options()
+        options.budgetMilliseconds = 60_000
+        change(&options)
+        let reranking = RerankingService(reranker, multilingual: multilingual, options: options)
+        var node = try KeyedNode()
+        node.api = MemoryAPI(MemoryOperations(service: node.service, reranking: reranking))
+        await node.expect(201, "POST " + KeyedNode.keys, KeyedNode.body("root", "admin:**"), by: nil)
+        await node.grant("a", "read:ops")
+        for title in titles { await node.store(201, title, in: "ops", by: "root") }
+        await node.store(201, "sea 9", in: "vault", by: "root")
+        // A word in half of all rows would count for nothing.
+        for number in 0..<12 { await node.store(201, "hill \(number)", in: "other", by: "root") }
+        try await body(node)
+        reranker.gate.signal()
+        try await reranking.stop()
+    }
+
+    private static func numbers(_ answer: JSONValue) -> [Int] {
+        answer["memories"]?.arrayValue?.compactMap { Int($0["title"]?.stringValue?.filter(\.isNumber) ?? "") } ?? []
+    }
+
+    @Test func `candidates beyond the limit come in, only those returned are touched, and explain adds up`()
+        async throws
+    {
+        try await Self.run { node in
+            await node.store(201, "sea 99 x x x x x x x", in: "ops", by: "root")
+            let plain = await node.expect(
+                200, Self.recall + "&limit=2&rerank=false&touch=false&explain=true", by: "root")
+            #expect(Self.numbers(plain) == [1, 2] && plain["mode"] == "keyword")
+            #expect(!plain.text.contains("rerank"))
+            let answer = await node.expect(200, Self.recall + "&limit=2&explain=true", by: "root")
+            #expect(Self.numbers(answer) == [99, 1] && answer["mode"] == "keyword+rerank" && answer["reranked"] == 7)
+            let rows = try #require(answer["memories"]?.arrayValue)
+            #expect(node.service.touched == [rows.compactMap { $0["id"]?.stringValue }])
+            let parts = try #require(rows[0]["explain"])
+            #expect(parts["place_before"] == 7 && parts["logit"]?.doubleValue == 99)
+            let sum = ["words", "meaning", "neighbours", "reranker"].reduce(0) { $0 + (parts[$1]?.doubleValue ?? 9) }
+            #expect(abs(sum - (rows[0]["score"]?.doubleValue ?? 0)) < 0.001)
+        }
+    }
+
+    @Test func `the token budget cuts the new order, and counts as it does without a reranker`() async throws {
+        try await Self.run { node in
+            await node.store(201, "sea 99 x x x x x x x", in: "ops", by: "root")
+            let cut = await node.expect(200, Self.recall + "&budget_tokens=5", by: "root")
+            #expect(Self.numbers(cut) == [99] && cut["tokens_used"] == 5)
+            #expect(await node.expect(200, Self.recall + "&budget_tokens=4", by: "root")["count"] == 0)
+            let plain = await node.expect(200, Self.recall + "&rerank=false", by: "root")
+            #expect(await node.expect(200, Self.recall, by: "root")["tokens_used"] == plain["tokens_used"])
+        }
+    }
+
+    @Test func `it reads only the best of what the key may see`() async throws {
+        let reranker = NumberReranker()
+        try await Self.run(reranker, { $0.candidatesMax = 2 }) { node in
+            let answer = await node.expect(200, "GET recall?context=sea&explain=true", by: "a")
+            #expect(Self.numbers(answer).suffix(4) == [3, 4, 5, 6] && answer["count"] == 6)
+            #expect(reranker.seen.withLock { $0 } == ["sea 1 c", "sea 2 x c"])
+            #expect(answer["memories"]?.arrayValue?.last?["explain"]?["logit"] == JSONValue.null)
+        }
+    }
+
+    /// Stores turns in `ops`, and returns what the reranker adds to each for the question.
+    private static func shares(_ turns: [(title: String, content: String)], _ question: String) async throws -> [Double]
+    {
+        var shares: [Double] = []
+        try await run { node in
+            for (title, content) in turns {
+                let body = "{'title':'\(title)','content':'\(content)','namespace':'ops'}"
+                await node.expect(201, "POST memories", body, by: "root")
+            }
+            let answer = await node.expect(200, "POST recall", "{'context':'\(question)','explain':true}", by: "a")
+            shares = turns.map { turn in
+                let row = answer["memories"]?.arrayValue?.first { $0["title"]?.stringValue == turn.title }
+                return row?["explain"]?["reranker"]?.doubleValue ?? -1
+            }
+        }
+        return shares
+    }
+
+    @Test func `a turn by the one who is asked about gains, wherever the speaker is written`() async throws {
+        let inContent = [("a", "[May] Ana: boat Ben 0"), ("b", "[May] Ben: boat Ana 0")]
+        let inTitle = [("Ana", "boat Ben 0"), ("Ben", "boat Ana 0")]
+        for (turns, question) in [(inContent, "which boat has ben"), (inTitle, "Which boat has Ben?")] {
+            let shares = try await Self.shares(turns, question)
+            #expect(abs(shares[1] - shares[0] - 0.15) < 0.001, "\(question)")
+        }
+    }
+
+    @Test func `speakers and questions are known in other scripts`() throws {
+        func turn(_ content: String) -> Memory {
+            Memory(
+                id: content, tier: .long, namespace: "n", title: "t", content: content, tags: [], priority: 5,
+                confidence: 1, source: "api", accessCount: 0, createdAt: "2026-01-01T00:00:00+00:00",
+                updatedAt: "2026-01-01T00:00:00+00:00", lastAccessedAt: nil, expiresAt: nil, metadata: "{}", version: 1)
+        }
+        let turns = ["小明：你周末去了哪个城市？", "小红：杭州。", "İpek: Evet.", "Işıl: أين؟"].map(turn)
+        for (question, speaker) in [("小红周末去了哪个城市？", 1), ("ipek ne dedi", 2), ("ışıl ne dedi", 3)] {
+            #expect(Turns.areByNamed(turns, in: question) == turns.indices.map { $0 == speaker }, "\(question)")
+        }
+        #expect(turns.map { Turns.isReply(turns[1], to: $0) } == [true, false, false, true])
+    }
+
+    @Test func `a reply gains from the turn that asked, and what follows a statement does not`() async throws {
+        let asked = try await Self.shares([("a", "Which boat, 20?"), ("b", "That boat, 0")], "boat")
+        let told = try await Self.shares([("a", "Which boat, 20."), ("b", "That boat, 0")], "boat")
+        #expect(asked[0] == told[0] && abs(asked[1] - told[1] - 0.6) < 0.001)
+    }
+
+    @Test func `a request overrules the node, on every surface`() async throws {
+        try await Self.run(NumberReranker(), { $0.isDefault = false }) { node in
+            #expect(await node.expect(200, Self.recall, by: "a")["mode"] == "keyword")
+            #expect(await node.expect(200, Self.recall + "&rerank=true", by: "a")["mode"] == "keyword+rerank")
+            #expect(
+                await node.expect(200, "POST recall", "{'context':'sea','rerank':true}", by: "a")["mode"]
+                    == "keyword+rerank")
+            for reranks in [true, false] {
+                let call = "'name':'memory_recall','arguments':{'context':'sea','rerank':\(reranks)}"
+                #expect(await node.rpc("tools/call", call, by: "a").text.contains("keyword+rerank") == reranks)
+            }
+            await node.expect(400, Self.recall + "&rerank=perhaps", by: "a")
+            await node.expect(400, Self.recall + "&rerank=true&ranking=compat", by: "a")
+            let capabilities = await node.expect(200, "GET capabilities", by: "a")
+            #expect(capabilities["features"]?["cross_encoder_reranking"] == true)
+            #expect(capabilities["models"]?["cross_encoder"] == "numbers")
+        }
+    }
+
+    @Test func `other rankings and other scripts are not reranked unasked`() async throws {
+        try await Self.run { node in
+            for more in [
+                "'context':'sea','ranking':'compat'", "'context':'sea','ranking':'keyword'", "'context':'где это sea'",
+            ] {
+                #expect(await node.expect(200, "POST recall", "{\(more)}", by: "a")["mode"] == "keyword", "\(more)")
+            }
+        }
+    }
+
+    @Test func `a question in another script goes to the reranker that knows it`() async throws {
+        let (english, multilingual) = (NumberReranker(), NumberReranker(isMultilingual: true))
+        try await Self.run(english, multilingual: multilingual) { node in
+            for (context, counts) in [("где это sea", [0, 6]), ("where is the sea", [6, 6])] {
+                let answer = await node.expect(200, "POST recall", "{'context':'\(context)'}", by: "a")
+                #expect(answer["mode"] == "keyword+rerank")
+                #expect([english, multilingual].map { $0.seen.withLock { $0.count } } == counts)
+            }
+        }
+    }
+
+    @Test func `an MCP tool quotes the passage when asked to`() async throws {
+        try await Self.run { node in
+            for quotes in [true, false] {
+                let call = "'name':'memory_recall','arguments':{'context':'sea','snippet':\(quotes)}"
+                #expect(await node.rpc("tools/call", call, by: "a").text.contains("snippet") == quotes)
+            }
+        }
+    }
+
+    @Test func `without a reranker the field changes nothing`() async throws {
+        let node = try KeyedNode()
+        await node.store(201, "sea", in: "ops", by: nil)
+        let plain = await node.expect(200, Self.recall + "&explain=true", by: nil)
+        #expect(await node.expect(200, Self.recall + "&explain=true&rerank=true", by: nil) == plain)
+    }
+
+    @Test func `when time is up the answer goes out while the reranker hangs, and reading ends`() async throws {
+        let reranker = NumberReranker(holdsAfter: 0)
+        try await Self.run(reranker, { $0.budgetMilliseconds = 20 }) { node in
+            let plain = await node.expect(200, Self.recall + "&limit=3&rerank=false", by: "a")
+            for _ in 0..<2 { #expect(await node.expect(200, Self.recall + "&limit=3", by: "a") == plain) }
+        }
+        #expect(reranker.seen.withLock { $0.count } <= 1)
+    }
+
+    @Test(.timeLimit(.minutes(1)))
+    func `while it reads others are served, and a key that is revoked meanwhile gets nothing`() async throws {
+        let reranker = NumberReranker(holdsAfter: 2)
+        try await Self.run(reranker, { $0.waitingMax = 1 }) { node in
+            var request = APIRequest(
+                method: "GET", path: "/api/v1/recall", rawQuery: "context=sea", headers: APIHeaders(node.headers))
+            request.headers["x-api-key"] = "mneme_a"
+            request.source = node.source
+            let waiting = Task { [api = node.api, request] in await api.respond(to: request).status }
+            for await _ in reranker.held { break }
+            #expect(await node.expect(200, Self.recall + "&touch=false", by: "root")["mode"] == "keyword")
+            await node.expect(200, "DELETE " + KeyedNode.path("a"), by: "root")
+            reranker.gate.signal()
+            #expect(await waiting.value == 401 && node.service.touched.isEmpty)
+        }
+    }
+
+    @Test func `a node starts without a reranker unless one was asked for`() throws {
+        let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+        func problem(_ open: ([String: String]) throws -> Any?, _ more: [String: String]) -> String {
+            do {
+                return try open(more.merging(["HOME": "/nowhere"]) { $1 }) == nil ? "none" : "opened"
+            } catch {
+                return "\(error)"
+            }
+        }
+        let reranker = { try RerankerChoice().open(hasEmbedder: false, logger: logger, environment: $0) as Any? }
+        #expect(problem(reranker, [:]) == "none" && problem(reranker, ["MNEME_RERANK": " OFF"]) == "none")
+        #expect(problem(reranker, ["MNEME_RERANK": "request"]).contains("mneme model fetch ms-marco-MiniLM-L6-v2"))
+        #expect(problem(reranker, ["MNEME_RERANK": "maybe"]).contains("on, request or off"))
+        var named = RerankerChoice()
+        named.directory = "mmarco-mMiniLMv2-L12-H384-v1"
+        let byName = { try named.open(hasEmbedder: true, logger: logger, environment: $0) as Any? }
+        #expect(problem(byName, [:]).contains("mneme model fetch mmarco-mMiniLMv2-L12-H384-v1"))
+        let embedder = { try ModelChoice.usual.open(logger: logger, environment: $0) as Any? }
+        #expect(problem(embedder, ["MNEME_MODEL": "E5-small-v2"]).contains("mneme model fetch e5-small-v2"))
+        #expect(problem(embedder, ["MNEME_MODEL": "ms-marco-MiniLM-L6-v2"]).contains("there are all-MiniLM-L6-v2"))
+    }
+}

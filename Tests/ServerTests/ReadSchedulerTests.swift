@@ -1,0 +1,109 @@
+/// Nobody waits for somebody else's read. The long reads here never end by themselves, so no test measures a time.
+import StateMachine
+import Synchronization
+import Testing
+
+@testable import Service
+@testable import TestSupport
+
+@Suite(.serialized, .timeLimit(.minutes(2))) struct ReadSchedulerTests {
+    private final class Visitor: WaitingClient {
+        let number: UInt64
+        let isGone = Atomic(false)
+        let attempts = Atomic(0)
+        var hasLeft: Bool { isGone.load(ordering: .relaxed) }
+        var hasBegun: Bool { attempts.load(ordering: .relaxed) > 0 }
+        init(_ number: UInt64) { self.number = number }
+    }
+
+    private static func endless(
+        _ client: Visitor, _ scheduler: ReadScheduler, _ service: LocalService, deadline: ContinuousClock.Instant? = nil
+    ) -> Task<Void, any Error> {
+        Task {
+            try await scheduler.run(ReadTurn(client: client, deadline: deadline)) { interruption in
+                client.attempts.add(1, ordering: .relaxed)
+                try service.store.read(until: interruption) { (reader) throws(StoreError) in
+                    while true { _ = try reader.count() }
+                }
+            }
+        }
+    }
+
+    @Test func `a short read passes any number of long ones, which end when their clients leave`() async throws {
+        let (service, scheduler, clients) = (try LocalService(), ReadScheduler(), (1...12).map(Visitor.init))
+        let reads = clients.map { Self.endless($0, scheduler, service) }
+        try await waitUntil("each has had its first turn") { clients.allSatisfy(\.hasBegun) }
+        #expect(try await scheduler.run(ReadTurn(client: Visitor(99))) { _ in 7 } == 7)
+        #expect(try service.store.readIfIdle { (reader) throws(StoreError) in try reader.count() } == 0)
+        for client in clients { client.isGone.store(true, ordering: .relaxed) }
+        for read in reads {
+            await #expect(throws: ServiceError.unavailable(reason: "the client has left")) { try await read.value }
+        }
+        await scheduler.stop()
+    }
+
+    @Test func `a read that waits beyond its deadline is refused, and a stop ends those that run`() async throws {
+        let (service, scheduler, clients) = (try LocalService(), ReadScheduler(), (1...8).map(Visitor.init))
+        var reads = clients.map { Self.endless($0, scheduler, service) }
+        try await waitUntil("each has had its first turn") { clients.allSatisfy(\.hasBegun) }
+        let impatient = Visitor(20)
+        let late = Self.endless(impatient, scheduler, service, deadline: .now + .seconds(3))
+        try await waitUntil("it has begun") { impatient.hasBegun }
+        reads.append(Self.endless(Visitor(21), scheduler, service))
+        await #expect(throws: ServiceError.overloaded(reason: "too many reads are waiting for the store")) {
+            try await late.value
+        }
+        await scheduler.stop()
+        for read in reads {
+            await #expect(throws: ServiceError.unavailable(reason: "this node is stopping")) { try await read.value }
+        }
+    }
+
+    @Test func `cheap reads pass costly ones, but for half of the time only`() {
+        var queue = FairQueue<UInt64>(longPlaces: 2)
+        for number in UInt64(0)..<9 {
+            let turn = ReadTurn(client: Visitor(number))
+            queue.note(cost: .milliseconds(number < 3 ? 8 : 4), of: turn)
+            queue.add(number, turn)
+        }
+        #expect((0..<9).map { _ in queue.take()?.job } == [0, 3, 4, 1, 5, 6, 2, 7, 8])
+    }
+
+    @Test func `encoding goes before the reads of strangers, and after one that is known to be tiny`() {
+        var queue = FairQueue<UInt64>(longPlaces: 2)
+        let turns = (0..<4).map { number in
+            var turn = ReadTurn(client: Visitor(UInt64(number)))
+            turn.isFinishing = number == 2
+            return turn
+        }
+        queue.note(cost: .microseconds(100), of: turns[3])
+        queue.add(0, turns[0])
+        #expect(queue.take()?.job == 0)
+        for number in 1..<4 { queue.add(UInt64(number), turns[number]) }
+        #expect((1..<4).map { _ in queue.take()?.job } == [3, 2, 1])
+    }
+
+    @Test func `a read that is broken off anywhere leaves its connection answering as before`() async throws {
+        let contract = try Contract()
+        for number in 0..<150 {
+            _ = try await contract.create(#"{"title":"t\#(number)","content":"common w\#(number % 7)"}"#)
+        }
+        func ask(_ interruption: ReadInterruption?) throws -> [String] {
+            try contract.service.store.read(until: interruption) { (reader) throws(StoreError) in
+                try reader.search(SearchQuery(text: "common"), now: TestClock.startText).map(\.id)
+                    + reader.recall(RecallQuery(context: "common w3"), now: TestClock.startText).hits.map(\.memory.id)
+            }
+        }
+        let expected = try ask(nil)
+        for point in 1...1_000 {
+            var asked = 0
+            let interruption = ReadInterruption {
+                asked += 1
+                return asked == point
+            }
+            _ = Result { try ask(interruption) }
+            #expect(try ask(nil) == expected)
+            guard interruption.hasFired else { return #expect(point > 10 && expected.count == 30) }
+        }
+    }
+}

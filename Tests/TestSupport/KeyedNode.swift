@@ -1,0 +1,109 @@
+/// A store behind the real door, for tests of keys. JSON is written with single quotes, and the key of the agent `a` is
+/// the secret `mneme_a`.
+import JSON
+import Testing
+
+@testable import API
+@testable import HTTPServer
+@testable import Operations
+
+struct KeyedNode {
+    static let keys = "/cluster/v1/keys"
+
+    let service: LocalService
+    let clock = TestClock()
+    var api: MemoryAPI
+    var source = RequestSource(address: "127.0.0.1")
+    var headers: [(String, String)] = []
+
+    /// - Parameter behind: what this node has applied, while the cluster has `ahead`.
+    init(_ door: DoorOptions = DoorOptions(), ahead: LocalService? = nil, behind: LocalService? = nil) throws {
+        let (service, random, start) = (try ahead ?? LocalService(), SeededRandom(), ContinuousClock.now)
+        let clock = self.clock
+        var options = OperationOptions(clockNanoseconds: { clock.nanoseconds }, random: { random.next() }, door: door)
+        options.steadyClock = { start + .nanoseconds(clock.nanoseconds - TestClock.start) }
+        var asked: any MemoryService = service
+        if let behind { asked = NodeBehind(ahead: service, before: behind) }
+        self.service = service
+        api = MemoryAPI(MemoryOperations(service: asked, options: options))
+    }
+
+    /// A node whose first key is that of `root`.
+    static func closed(_ door: DoorOptions = DoorOptions(), _ more: String = "") async throws -> KeyedNode {
+        let node = try KeyedNode(door)
+        await node.expect(201, "POST \(keys)", body("root", "admin:**", more), by: nil)
+        return node
+    }
+
+    static func hash(_ agent: String) -> String { hexadecimal(SHA256Digest.of(Array("mneme_\(agent)".utf8))) }
+    static func path(_ agent: String) -> String { "\(keys)/\(hash(agent).prefix(16))" }
+
+    /// - Parameter grants: like `write:ops/** read:shared`.
+    static func body(_ agent: String, _ grants: String, _ more: String = "") -> String {
+        let list = grants.split(separator: " ").compactMap { String($0).splitOnce(":") }.map {
+            "{'may':['\($0.before)'],'in':'\($0.after)'}"
+        }
+        let proof = more.contains("certificate") ? "" : ",'secret_sha256':'\(hash(agent))'"
+        return "{'agent_id':'\(agent)','grants':[\(list.joined(separator: ","))]\(proof)\(more)}"
+    }
+
+    static func row(_ id: String, in namespace: String, _ more: String = "") -> String {
+        "{'id':'\(id)','title':'title \(id)','content':'lantern \(namespace)','namespace':'\(namespace)',"
+            + "'created_at':\(day),'updated_at':\(day)\(more)}"
+    }
+
+    static let day = "'2025-12-01T00:00:00Z'"
+
+    func grant(_ agent: String, _ grants: String, _ more: String = "") async {
+        await expect(201, "POST \(Self.keys)", Self.body(agent, grants, more), by: "root")
+    }
+
+    func with(_ name: String, _ value: String) -> KeyedNode {
+        var node = self
+        node.headers.append((name, value))
+        return node
+    }
+
+    func ask(_ line: String, _ json: String? = nil, by agent: String?) async -> APIResponse {
+        let (method, target) = line.splitOnce(" ") ?? ("", "")
+        let path = target.splitOnce("?")?.before ?? target
+        var request = APIRequest(
+            method: method, path: path.hasPrefix("/") ? path : "/api/v1/" + path,
+            rawQuery: target.splitOnce("?")?.after, headers: APIHeaders(headers))
+        if let agent { request.headers["x-api-key"] = "mneme_" + agent }
+        if let json {
+            (request.headers["content-type"], request.body) = (
+                "application/json", Array(json.replacing("'", with: "\"").utf8)
+            )
+        }
+        request.source = source
+        return await api.respond(to: request)
+    }
+
+    func rpc(_ method: String, _ parameters: String, by agent: String?) async -> APIResponse {
+        let meta = method == "subscriptions/listen" ? ",'_meta':\(Contract.statelessMeta.text)" : ""
+        return await with("mcp-protocol-version", "2025-11-25").ask(
+            "POST /mcp", "{'jsonrpc':'2.0','id':1,'method':'\(method)','params':{\(parameters)\(meta)}}", by: agent)
+    }
+
+    @discardableResult
+    func expect(
+        _ status: Int, _ line: String, _ json: String? = nil, by agent: String?,
+        at place: SourceLocation = #_sourceLocation
+    ) async -> JSONValue {
+        let response = await ask(line, json, by: agent)
+        #expect(response.status == status, "\(line) \(json ?? ""): \(response.text)", sourceLocation: place)
+        return response.text.hasPrefix("{") ? response.json : .null
+    }
+
+    @discardableResult
+    func store(
+        _ status: Int = 201, _ title: String = "t", in namespace: String, _ more: String = "", by agent: String?,
+        at place: SourceLocation = #_sourceLocation
+    ) async -> String {
+        let answer = await expect(
+            status, "POST memories", "{'title':'\(title)','content':'c','namespace':'\(namespace)'\(more)}", by: agent,
+            at: place)
+        return (answer["id"] ?? answer["pending_id"])?.stringValue ?? ""
+    }
+}

@@ -1,0 +1,121 @@
+/// The node that the tests of the rules ask: a fresh store, whose touches are applied before a recall returns.
+///
+/// With `MNEME_RULES_PORT` it is the node on that loopback port instead, to see what another build does in one test.
+import Client
+import Foundation
+import HTTPServer
+import Harness
+import JSON
+import StateMachine
+import Testing
+
+final class RulesNode {
+    typealias Reply = RulesStory.Reply
+
+    let contract: Contract
+    private let other: NodeConnection?
+
+    init(isLocal: Bool = false, featureLevel: UInt16 = FeatureLevel.max) throws {
+        contract = try Contract(featureLevel: featureLevel)
+        let port = isLocal ? nil : ProcessInfo.processInfo.environment["MNEME_RULES_PORT"].flatMap { Int($0) }
+        other = port.map { NodeConnection(Endpoint(host: "127.0.0.1", port: $0)) }
+    }
+
+    init(_ contract: Contract) {
+        self.contract = contract
+        other = nil
+    }
+
+    func send(_ request: ClientRequest) async throws -> Reply {
+        if let other {
+            let response = try await other.send(request, within: .seconds(30))
+            // A node gathers its touches for a moment, and nothing tells that none is coming.
+            if request.target.contains("recall") { try await Task.sleep(for: .milliseconds(500)) }
+            return (response.status, try JSONValue.parse(response.bodyBytes))
+        }
+        var headers = request.headers.map { ($0.name, $0.value) }
+        if request.body != nil { headers.append(("Content-Type", "application/json")) }
+        if let key = request.idempotencyKey { headers.append(("Idempotency-Key", key)) }
+        let response = await contract.send(request.method, request.target, headers: headers, bytes: request.body ?? [])
+        try await contract.service.applyTouches(atNanoseconds: contract.clock.nanoseconds)
+        return (response.status, response.json)
+    }
+
+    /// - Parameters:
+    ///   - line: the method, a blank, and the path below `/api/v1/`.
+    ///   - json: has `'` for `"`.
+    @discardableResult
+    func ask(
+        _ line: String, _ json: String? = nil, by agent: String? = nil, key: String? = nil, version: Int? = nil
+    ) async throws -> Reply {
+        let (method, path) = try #require(line.splitOnce(" "))
+        var request = ClientRequest(method: method, target: "/api/v1/" + path, idempotencyKey: key)
+        request.body = json.map { $0.utf8.map { $0 == UInt8(ascii: "'") ? UInt8(ascii: "\"") : $0 } }
+        if let agent { request.headers.append(.init("X-Agent-Id", agent)) }
+        if let version { request.headers.append(.init("If-Match", "\"\(version)\"")) }
+        return try await send(request)
+    }
+
+    @discardableResult
+    func expect(
+        _ status: Int, _ line: String, _ json: String? = nil, by agent: String? = nil, key: String? = nil,
+        at place: SourceLocation = #_sourceLocation
+    ) async throws -> JSONValue {
+        let reply = try await ask(line, json, by: agent, key: key)
+        #expect(reply.status == status, "\(line) \(json?.prefix(200) ?? ""): \(reply.body.text)", sourceLocation: place)
+        return reply.body
+    }
+
+    func get(_ path: String) async throws -> JSONValue { try await ask("GET " + path).body }
+
+    /// - Parameter more: further members of the body.
+    /// - Returns: the id of the memory, or of the request if that waits.
+    @discardableResult
+    func store(
+        _ title: String, in namespace: String = "notes", _ more: String = "", text: String = "lantern",
+        by agent: String? = nil
+    ) async throws -> String {
+        let json =
+            "{'title':'\(title)','content':'\(text)','namespace':'\(namespace)'\(more.isEmpty ? "" : ",")\(more)}"
+        let body = try await ask("POST memories", json, by: agent).body
+        return try #require((body["id"] ?? body["pending_id"])?.stringValue, "\(body.text)")
+    }
+
+    func fill(_ count: Int, in namespace: String, title: String, tag: (Int) -> String = { _ in "t" }) async throws {
+        for start in stride(from: 0, to: count, by: 1_000) {
+            let rows = (start..<min(count, start + 1_000)).map {
+                "{'title':'\(title) \($0)','content':'lantern','namespace':'\(namespace)','tags':['\(tag($0))']}"
+            }
+            try await expect(200, "POST memories/bulk", "[\(rows.joined(separator: ","))]")
+        }
+    }
+
+    func govern(_ namespace: String, _ policy: String) async throws {
+        try await expect(201, "POST namespaces", "{'namespace':'\(namespace)','governance':{\(policy)}}", by: "sam")
+    }
+
+    func link(_ source: String, _ target: String, _ relation: String = "related_to") -> String {
+        "{'source_id':'\(source)','target_id':'\(target)','relation':'\(relation)'}"
+    }
+
+    /// A memory as an import takes it.
+    func row(_ id: String, in namespace: String = "notes") -> String {
+        """
+        {'id':'\(id)','title':'\(id)','content':'c','namespace':'\(namespace)','tier':'long','tags':[],'priority':5,\
+        'confidence':1,'source':'api','access_count':0,'created_at':'2020-01-01T00:00:00Z',\
+        'updated_at':'2020-01-01T00:00:00Z'}
+        """
+    }
+}
+
+extension JSONValue {
+    /// One field of each row of a list, sorted.
+    func column(_ field: String = "title", of list: String = "memories") -> [String] {
+        (self[list]?.arrayValue ?? []).compactMap { $0[field]?.stringValue }.sorted()
+    }
+}
+
+/// One macro for all comparisons of these tests keeps them quick to compile.
+func expectSame<Value: Equatable>(_ found: Value, _ wanted: Value, at place: SourceLocation = #_sourceLocation) {
+    #expect(found == wanted, sourceLocation: place)
+}

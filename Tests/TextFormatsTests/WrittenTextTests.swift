@@ -1,0 +1,63 @@
+import Testing
+/// Text as it is saved: marks, encodings, line ends, and what nobody can see.
+import TextFormats
+
+@Suite struct WrittenTextTests {
+    private static let text = "{\"title\":\"Grüße 🎉\",\r\n\"n\":1}"
+
+    private static func utf16(_ text: String, isLittle: Bool) -> [UInt8] {
+        ("\u{FEFF}" + text).utf16.flatMap { unit in
+            let pair = [UInt8(unit >> 8), UInt8(unit & 0xFF)]
+            return isLittle ? pair.reversed() : pair
+        }
+    }
+
+    @Test func `a mark says how a text is encoded, and is no part of it`() {
+        let plain = Array(Self.text.utf8)
+        #expect(WrittenText.utf8(plain) == plain)
+        #expect(WrittenText.utf8([0xEF, 0xBB, 0xBF] + plain) == plain)
+        #expect(WrittenText.utf8(Self.utf16(Self.text, isLittle: true)) == plain)
+        #expect(WrittenText.utf8(Self.utf16(Self.text, isLittle: false)) == plain)
+        let wide = ("\u{FEFF}" + Self.text).unicodeScalars.map(\.value)
+        #expect(
+            WrittenText.utf8(wide.flatMap { [UInt8($0 & 255), UInt8($0 >> 8 & 255), UInt8($0 >> 16), 0] }) == plain)
+        #expect(
+            WrittenText.utf8(wide.flatMap { [0, UInt8($0 >> 16), UInt8($0 >> 8 & 255), UInt8($0 & 255)] }) == plain)
+        #expect(WrittenText.utf8([]) == [])
+        // Half a character, and half a pair: not what the mark says.
+        #expect(WrittenText.utf8([0xFF, 0xFE, 0x41]) == [0xFF, 0xFE, 0x41])
+        #expect(WrittenText.utf8([0xFF, 0xFE, 0x00, 0xD8]) == [0xFF, 0xFE, 0x00, 0xD8])
+    }
+
+    @Test(arguments: [
+        ("a\u{1B}[0m", "U+001B (escape) at line 1, column 2"), ("é\r\nx\u{0}", "U+0000 (null) at line 2, column 2"),
+        ("50 %\r100 %", "U+000D (carriage return without a line feed) at line 1, column 5"),
+        ("\n\n\u{85}", "U+0085 (next line) at line 3, column 1"),
+        ("a\r", "U+000D (carriage return without a line feed) at line 1, column 2"),
+        ("\u{9F}", "U+009F at line 1, column 1"),
+        ("\r\r\n", "U+000D (carriage return without a line feed) at line 1, column 1"),
+    ])
+    func `what nobody can see is named with its place`(_ text: String, _ words: String) {
+        #expect(WrittenText.controlCharacter(in: text)?.description == words)
+    }
+
+    @Test func `any text of printable characters, tabs and line ends passes, and loses its carriage returns alone`() {
+        var random = SeededGenerator(state: 22)
+        let pieces = ["\r\n", "\n", "\t", " ", "a", "é", "e\u{301}", "漢字", "ไทย", "🎉", "\u{A0}", "ß", "Ⅷ", "\u{200D}"]
+        for _ in 0..<2_000 {
+            let parts = (0..<Int.random(in: 0...20, using: &random)).map { _ in
+                pieces.randomElement(using: &random) ?? ""
+            }
+            #expect(WrittenText.controlCharacter(in: parts.joined()) == nil)
+            let plain = parts.map { $0 == "\r\n" ? "\n" : $0 }.joined()
+            #expect(Array(WrittenText.withPlainLineEnds(parts.joined()).utf8) == Array(plain.utf8))
+            let mark = Unicode.Scalar(UInt8.random(in: 0...8, using: &random))
+            #expect(WrittenText.controlCharacter(in: parts.joined() + String(Character(mark)))?.scalar == mark)
+        }
+    }
+
+    @Test func `blanks around a name are cut, and nothing inside it`() {
+        #expect(WrittenText.trimmed(" \u{A0}team/a b\r\n") == "team/a b")
+        #expect(WrittenText.trimmed("\t ") == "" && WrittenText.trimmed("x") == "x")
+    }
+}

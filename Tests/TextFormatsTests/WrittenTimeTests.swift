@@ -1,0 +1,121 @@
+import Testing
+/// Every form in which a time is written, and every one that could mean two.
+import TextFormats
+
+@Suite struct WrittenTimeTests {
+    @Test(arguments: [
+        "2026-12-21T15:59:42Z", "2026-12-21T15:59:42+00:00", "2026-12-21 15:59:42+00:00", "2026-12-21T10:59:42-05:00",
+        "2026-12-21T15:59:42", "2026-12-21 15:59:42", "2026-12-21 15:59:42 UTC", "2026-12-21 15:59:42 +0000",
+        "2026-12-21 16:59:42 +0100 CET", "2026-12-21 15:59:42.000 +0000 UTC", "2026-12-21T15:59:42,000Z",
+        "2026-12-21T16:59:42+01:00[Europe/Berlin]", "20261221T155942Z", "2026/12/21 15:59:42",
+        "  2026-12-21 15:59:42\r\n",
+        "2026-12-21 3:59:42 PM", "Mon, 21 Dec 2026 15:59:42 GMT", "Mon, 21 Dec 2026 16:59:42 +0100",
+        "Mon Dec 21 15:59:42 UTC 2026", "Mon Dec 21 16:59:42 2026 +0100", "Mon 21 Dec 2026 03:59:42 PM UTC",
+        "Mon Dec 21 2026 16:59:42 GMT+0100 (Central European Standard Time)", "21-Dec-2026 15:59:42",
+        "December 21, 2026 15:59:42", "1797868782", "1797868782000", "@1797868782", "1797868782.0",
+    ])
+    func `all of these are one instant`(_ text: String) {
+        #expect(WrittenTime(text)?.text == "2026-12-21T15:59:42+00:00")
+        #expect(WrittenTime(text)?.endText == "2026-12-21T15:59:42+00:00")
+    }
+
+    @Test(arguments: [
+        "", " ", "yesterday", "07/24/2025", "01/02/2026", "24.07.2025", "01-02-2026", "21 12 2026", "12:30", "2026",
+        "2026-12", "2026-12-21T", "2026-12-21T15", "2026-12-21 15", "2026-12-21 24:00", "2026-12-21 15:60",
+        "2026-02-29",
+        "2026-13-01", "2026-12-21 15:59 EST", "2026-12-21 15:59 +01:00 +02:00", "2026-12-21 15:59 16:00",
+        "2026-12-21 0 PM",
+        "2026-12-21 13:00 PM", "2026-12-21 15:59:42 01:00", "21 Dec 26", "monkey 21 Dec 2026", "179786878",
+        "2026-12-21x",
+        "２０２６-12-21", "null", "2026-12-21 15:59 -", "Dec 2026", "+2026-12-21",
+    ])
+    func `none of these is guessed`(_ text: String) { #expect(WrittenTime(text) == nil) }
+
+    @Test func `a day alone has a beginning and an end, by the clock on the wall`() throws {
+        let day = try #require(WrittenTime("2026-12-21"))
+        #expect(day.text == "2026-12-21T00:00:00+00:00" && day.endText == "2026-12-21T23:59:59.999999999+00:00")
+        let there = try #require(WrittenTime("2026-12-21", zone: { _ in -5 * 3_600 }))
+        #expect(there.text == "2026-12-21T05:00:00+00:00" && there.endText == "2026-12-22T04:59:59.999999999+00:00")
+        #expect(WrittenTime("2026-12-21T15:59Z", zone: { _ in -5 * 3_600 })?.text == "2026-12-21T15:59:00+00:00")
+        #expect(WrittenTime("2026-12-21 15:59", zone: { _ in 3_600 })?.text == "2026-12-21T14:59:00+00:00")
+    }
+
+    @Test func `in a query a plus may have become a blank`() {
+        #expect(WrittenTime("2026-12-21T16:59:42 01:00", hasFormBlanks: true)?.text == "2026-12-21T15:59:42+00:00")
+        #expect(WrittenTime("2026-12-21 16:59:42 0100", hasFormBlanks: true)?.text == "2026-12-21T15:59:42+00:00")
+        #expect(WrittenTime("2026-12-21 01:00", hasFormBlanks: true)?.text == "2026-12-21T01:00:00+00:00")
+    }
+
+    @Test func `for ever stays for ever`() {
+        #expect(WrittenTime("9999-12-31T23:59:59Z")?.text == "9999-12-31T23:59:59+00:00")
+        #expect(WrittenTime("9999-12-31T23:59:59-05:00")?.text == "9999-12-31T23:59:59.999999999+00:00")
+        #expect(WrittenTime("0000-01-01T00:00:00+05:00")?.text == "0000-01-01T00:00:00+00:00")
+    }
+
+    @Test func `any instant in any offset and spelling is the same text, and texts sort as instants do`() throws {
+        var random = SeededGenerator(state: 22)
+        var last: (instant: Instant, text: String)?
+        for _ in 0..<3_000 {
+            let seconds = Int64.random(in: -62_167_000_000...253_402_000_000, using: &random)
+            let scale: Int64 = [1, 1_000, 1_000_000, 1_000_000_000].randomElement(using: &random) ?? 1
+            let instant = Instant(
+                seconds: seconds, nanoseconds: Int64.random(in: 0..<1_000_000_000, using: &random) / scale * scale)
+            let text = Timestamp.text(instant)
+            #expect(WrittenTime(text)?.instant == instant)
+            #expect(Timestamp.normal(text) == text)
+            if let last {
+                #expect((last.instant < instant) == last.text.utf8.lexicographicallyPrecedes(text.utf8))
+            }
+            last = (instant, text)
+            let minutes = Int64.random(in: -1_439...1_439, using: &random)
+            for spelling in Self.spellings(instant, offsetMinutes: minutes) {
+                #expect(WrittenTime(spelling)?.text == text, "\(spelling)")
+            }
+        }
+    }
+
+    /// By the wall clock of the offset.
+    private static func spellings(_ instant: Instant, offsetMinutes: Int64) -> [String] {
+        let wall = Timestamp.text(
+            Instant(seconds: instant.seconds + offsetMinutes * 60, nanoseconds: instant.nanoseconds))
+        let bare = String(wall.dropLast(6))
+        func two(_ number: Int64) -> String { number < 10 ? "0\(number)" : "\(number)" }
+        let size = abs(offsetMinutes)
+        let sign = offsetMinutes < 0 ? "-" : "+"
+        let (hours, minutes) = (two(size / 60), two(size % 60))
+        return [
+            "\(bare)\(sign)\(hours):\(minutes)", "\(bare)\(sign)\(hours)\(minutes)",
+            "\(bare.replacing("T", with: " ")) \(sign)\(hours):\(minutes)",
+            "\(bare.replacing("-", with: "/"))\(sign)\(hours)\(minutes)",
+            "\(bare.lowercased())\(sign)\(hours):\(minutes)",
+        ]
+    }
+
+    @Test func `no text stops the reader`() {
+        var random = SeededGenerator(state: 7)
+        let pieces =
+            Array("0123456789-+:/., TZtzAPMGU@()[]é").map(String.init) + [
+                "2026", "-12", "Dec", "UTC", "99999999999999",
+            ]
+        for _ in 0..<20_000 {
+            let text = (0..<Int.random(in: 0...14, using: &random)).map { _ in
+                pieces.randomElement(using: &random) ?? ""
+            }
+            if let time = WrittenTime(text.joined(), hasFormBlanks: Bool.random(using: &random)) {
+                #expect(time.instant <= time.end && Timestamp.normal(time.text) == time.text)
+            }
+        }
+    }
+}
+
+/// SplitMix64, so that every run sees the same cases.
+struct SeededGenerator: RandomNumberGenerator {
+    var state: UInt64
+    mutating func next() -> UInt64 {
+        state &+= 0x9E37_79B9_7F4A_7C15
+        var mixed = state
+        mixed = (mixed ^ (mixed >> 30)) &* 0xBF58_476D_1CE4_E5B9
+        mixed = (mixed ^ (mixed >> 27)) &* 0x94D0_49BB_1331_11EB
+        return mixed ^ (mixed >> 31)
+    }
+}

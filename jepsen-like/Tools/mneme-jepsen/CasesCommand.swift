@@ -1,0 +1,104 @@
+/// `mneme-jepsen cases`: S1 to S24 and D1 to D6, one after the other.
+import ArgumentParser
+import ClusterTools
+import Harness
+import Posix
+
+struct CasesCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "cases",
+        abstract:
+            "Play named situations: those in which ai-memory v0.6.3 loses or mixes up memories, and damaged disks.")
+
+    @OptionGroup var common: CommonOptions
+    @Option(help: "Cases, separated by commas, such as S5,S8. (default: all)")
+    var only: String?
+    @Flag(help: "End with a table in Markdown.")
+    var markdown = false
+
+    func run() async throws {
+        guard !common.namespaces else {
+            throw ValidationError("--namespaces: these cases hold single messages back, which only the proxy can do")
+        }
+        let numbers = try Selection.of(only, from: NamedCase.all.map(\.number), flag: "--only")
+        let chosen = NamedCase.all.filter { numbers?.contains($0.number) ?? true }
+        let seed = common.freshSeed()
+        let runs = try chosen.map {
+            try common.runOptions(workload: "cases", faults: [], seed: seed, name: "case-\($0.number)")
+        }
+        let console = Console()
+        let (results, signal) = await SignalTrap.run {
+            var results: [CaseResult] = []
+            for (scenario, options) in zip(chosen, runs) where !Task.isCancelled {
+                let result = await Self.play(scenario, options, console)
+                guard !Task.isCancelled else { break }
+                results.append(result)
+                console.line(Self.line(scenario, result))
+            }
+            return results
+        }
+        if let signal {
+            Console.error("interrupted; every process is stopped and every file of the nodes removed")
+            throw ExitCode(128 + signal)
+        }
+        if markdown { console.line("\n" + Self.table(chosen, results)) }
+        let broken = results.count { if case .broken = $0.failure { true } else { false } }
+        let unprovoked = results.count { $0.failure != nil } - broken
+        console.line("\(results.count) cases, \(broken) broken, \(unprovoked) not provoked")
+        if broken + unprovoked > 0 { console.line("histories, data and logs of these: \(common.results)/case-…") }
+        if broken > 0 { throw ExitCode.broken }
+        if unprovoked > 0 { throw ExitCode.undecided }
+    }
+
+    /// A situation that did not come about says nothing, and on a busy machine a moment is easily missed: then it is
+    /// played again, on a new cluster.
+    private static let triesMax = 3
+
+    private static func play(_ scenario: NamedCase, _ options: RunOptions, _ console: Console) async -> CaseResult {
+        var tries = 1
+        while true {
+            var result = await playOnce(scenario, options)
+            result.tries = tries
+            guard case .unprovoked(let reason) = result.failure, tries < triesMax, !Task.isCancelled else {
+                return result
+            }
+            console.line("\(scenario.number.padded(5)) try \(tries) of \(triesMax), not provoked: \(reason)")
+            tries += 1
+        }
+    }
+
+    private static func playOnce(_ scenario: NamedCase, _ options: RunOptions) async -> CaseResult {
+        do throws(HarnessError) { return try await CaseRun(scenario, options).run() } catch {
+            return CaseResult(
+                number: scenario.number, failure: .unprovoked("the harness failed: \(error)"), milliseconds: 0)
+        }
+    }
+
+    private static let titleWidth = NamedCase.all.map(\.title.count).max() ?? 0
+    private static let beforeWidth = NamedCase.all.map(\.before.count).max() ?? 0
+
+    private static func line(_ scenario: NamedCase, _ result: CaseResult) -> String {
+        "\(scenario.number.padded(5)) \(scenario.title.padded(titleWidth))  "
+            + "v0.6.3: \(scenario.before.padded(beforeWidth))  \(verdict(result)) \(result.milliseconds) ms"
+    }
+
+    private static func verdict(_ result: CaseResult) -> String {
+        let tries = result.tries > 1 ? " at try \(result.tries)" : ""
+        return switch result.failure {
+        case nil: "held\(tries)"
+        case .broken(let reason): "BROKEN\(tries): \(reason)"
+        case .unprovoked(let reason): "NOT PROVOKED\(tries): \(reason)"
+        }
+    }
+
+    private static func table(_ cases: [NamedCase], _ results: [CaseResult]) -> String {
+        var lines = ["| | situation | ai-memory v0.6.3 | Mneme | ms |", "|---|---|---|---|---:|"]
+        for (scenario, result) in zip(cases, results) {
+            // A bar would end the cell.
+            let verdict = verdict(result).split(separator: "\n")[0].replacing("|", with: "\\|")
+            lines.append(
+                "| \(scenario.number) | \(scenario.title) | \(scenario.before) | \(verdict) | \(result.milliseconds) |")
+        }
+        return lines.joined(separator: "\n")
+    }
+}

@@ -1,0 +1,105 @@
+/// `mneme-jepsen mutants`: nodes with a bug on purpose, which the harness has to find from outside.
+///
+/// An attempt is as many runs as fit into its time. The mutant counts as caught when one of them fails.
+import ArgumentParser
+import ClusterTools
+import Harness
+import HistoryCheckers
+
+struct MutantsCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "mutants",
+        abstract: "Run a test build of the nodes with one bug after another, and see that clients notice.",
+        discussion: "--mneme has to be an executable that was built with MNEME_MUTANTS=1; see 'make mutants-real'.")
+
+    @OptionGroup var common: CommonOptions
+    @Option(help: "Mutants, separated by commas. (default: all that clients can see)") var only: String?
+    @Option(help: "Attempts at each.") var attempts = 1
+    @Option(help: "Minutes for one attempt.") var minutes = 10
+    @Flag(help: "The same runs without any bug: each has to pass, or what is caught says nothing.") var control = false
+
+    func run() async throws {
+        let console = Console()
+        let wanted = try Selection.of(only, from: BlackBoxMutant.all.map(\.label), flag: "--only")
+        var skipped = 0
+        var survivors: [String] = []
+        for mutant in BlackBoxMutant.all where wanted?.contains(mutant.label) ?? true {
+            if mutant.needsModel, common.model == nil {
+                console.line("\(mutant.label.padded(5)) skipped: it shows only with --model")
+                skipped += 1
+                continue
+            }
+            if control {
+                if try await !passes(mutant, console) { survivors.append(mutant.label) }
+                continue
+            }
+            var caught = 0
+            for attempt in 1...attempts {
+                let begun = ContinuousClock.now
+                let found = try await attack(mutant, console)
+                caught += found == nil ? 0 : 1
+                let time = Console.seconds(ContinuousClock.now - begun)
+                console.line("\(mutant.label.padded(5)) attempt \(attempt): \(found ?? "SURVIVED") (\(time) s)")
+            }
+            if caught * 10 < attempts * 9 { survivors.append("\(mutant.label) \(caught)/\(attempts)") }
+        }
+        guard survivors.isEmpty else {
+            let what = control ? "did not pass without a bug" : "too often unseen"
+            console.line("\(what): \(survivors.joined(separator: ", "))")
+            throw ExitCode.broken
+        }
+        guard skipped == 0 else {
+            console.line("nothing is known of \(skipped) that were skipped")
+            throw ExitCode.undecided
+        }
+        console.line(control ? "every run without a bug passed" : "every mutant was caught")
+    }
+
+    private func passes(_ mutant: BlackBoxMutant, _ console: Console) async throws -> Bool {
+        var isSound = true
+        for attempt in 1...attempts {
+            var options = try options(for: mutant)
+            options.mutant = nil
+            options.clientMutant = false
+            let result = try await Runner.run(options, console: console, isQuiet: true)
+            let alarm = Self.alarm(in: result)
+            isSound = isSound && result.verdict == .valid
+            console.line("\(mutant.label.padded(5)) control \(attempt): \(alarm ?? result.verdict.rawValue)")
+        }
+        return isSound
+    }
+
+    /// - Returns: what gave it away; nil when nothing did in time.
+    private func attack(_ mutant: BlackBoxMutant, _ console: Console) async throws -> String? {
+        let deadline = ContinuousClock.now + .seconds(60 * minutes)
+        while ContinuousClock.now < deadline {
+            let result = try await Runner.run(try options(for: mutant), console: console, isQuiet: true)
+            if let alarm = Self.alarm(in: result) { return alarm }
+        }
+        return nil
+    }
+
+    private func options(for mutant: BlackBoxMutant) throws -> RunOptions {
+        let seed = UInt64.random(in: 1...999_999_999)
+        var options = try common.runOptions(
+            workload: mutant.workload, faults: mutant.faults, seed: seed, name: "mutant-\(mutant.label)")
+        options.nodes = mutant.nodes
+        options.seconds = mutant.seconds
+        options.mutant = mutant.isOfClients ? nil : mutant.label
+        options.mutantPlaces = mutant.places
+        options.clientMutant = mutant.isOfClients
+        options.isTestBuild = true
+        options.rate = mutant.rate ?? common.rate
+        options.serveArguments = mutant.serveArguments
+        // Where nothing is asked by meaning, embedding would only keep the processors busy.
+        options.modelDirectory = mutant.needsModel ? common.model : nil
+        return options
+    }
+
+    /// The first broken promise, in one line.
+    private static func alarm(in result: RunResult) -> String? {
+        guard let judgement = result.judgements.first(where: { $0.result == .invalid }) else { return nil }
+        let text = judgement.violations.first?.text.split(separator: "\n").first.map(String.init) ?? ""
+        return "\(judgement.name): \(text.prefix(160))"
+    }
+}
