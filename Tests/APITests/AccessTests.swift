@@ -1,4 +1,3 @@
-/// A caller's rights hold at the door, and in the operations behind it.
 import Testing
 
 @testable import API
@@ -6,6 +5,7 @@ import Testing
 @testable import Operations
 @testable import TestSupport
 
+/// A caller's rights hold at the door, and in the operations behind it.
 struct AccessTests {
     private static func request(_ route: Route) -> APIRequest {
         APIRequest(

@@ -1,9 +1,9 @@
-/// Which requests of browsers are refused, and that programs are not.
 import HTTPServer
 import Testing
 
 @testable import TestSupport
 
+/// Which requests of browsers are refused, and that programs are not.
 @Suite struct BrowserRuleTests {
     /// - Parameter fields: `name=value`, with blanks between them.
     private func refusal(_ fields: String, isEncrypted: Bool = false) -> String? {

@@ -1,4 +1,3 @@
-/// Idempotency keys, version conditions, consistency levels and the answers when the cluster cannot serve.
 import JSON
 import StateMachine
 import Testing
@@ -7,6 +6,7 @@ import Testing
 @testable import Service
 @testable import TestSupport
 
+/// Idempotency keys, version conditions, consistency levels and the answers when the cluster cannot serve.
 @Suite("Conditions and failures")
 struct ConditionTests {
     static let body = #"{"title":"t","content":"c"}"#

@@ -1,10 +1,10 @@
-/// The files of the console are in the executable, and are served without a key. `make console` tries them in a browser.
 import Foundation
 import HTTPServer
 import Testing
 
 @testable import TestSupport
 
+/// The files of the console are in the executable, and are served without a key. `make console` tries them in a browser.
 struct ConsoleRouteTests {
     private static let folder =
         URL(fileURLWithPath: #filePath).deletingLastPathComponent().path

@@ -1,10 +1,10 @@
-/// Pages by cursor: neither skipped nor repeated, whoever writes in between.
 import JSON
 import StateMachine
 import Testing
 
 @testable import TestSupport
 
+/// Pages by cursor: neither skipped nor repeated, whoever writes in between.
 @Suite struct CursorTests {
     private static func pages(
         _ contract: Contract, _ target: String, member: String, between: (Int) async throws -> Void = { _ in }

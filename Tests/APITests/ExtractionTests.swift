@@ -1,10 +1,10 @@
-/// Failures before a handler runs: plain text, with the beginnings clients match.
 import JSON
 import Testing
 
 @testable import HTTPServer
 @testable import TestSupport
 
+/// Failures before a handler runs: plain text, with the beginnings clients match.
 @Suite("Extraction failures")
 struct ExtractionTests {
     static let syntax = "Failed to parse the request body as JSON: "

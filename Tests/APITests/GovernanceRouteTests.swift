@@ -1,4 +1,3 @@
-/// Standards, policies, agents, pending actions (http-api §9 to §11; semantics §4.4, §5).
 import JSON
 import StateMachine
 import Testing
@@ -6,6 +5,7 @@ import Testing
 @testable import HTTPServer
 @testable import TestSupport
 
+/// Standards, policies, agents, pending actions (http-api §9 to §11; semantics §4.4, §5).
 @Suite struct GovernanceRouteTests {
     private static func setPolicy(
         _ contract: Contract, _ policy: String, namespace: String = "prod"

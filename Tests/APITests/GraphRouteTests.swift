@@ -1,4 +1,3 @@
-/// Links, the knowledge graph, entities, contradictions (http-api §6.3, §7; semantics §2.7, §6).
 import JSON
 import StateMachine
 import Testing
@@ -6,6 +5,7 @@ import Testing
 @testable import HTTPServer
 @testable import TestSupport
 
+/// Links, the knowledge graph, entities, contradictions (http-api §6.3, §7; semantics §2.7, §6).
 @Suite struct GraphRouteTests {
     private static func chain(_ contract: Contract, _ titles: [String]) async throws -> [String: String] {
         var ids: [String: String] = [:]

@@ -1,10 +1,10 @@
-/// Health, capabilities, stats, metrics, and the cluster's own routes.
 import JSON
 import StateMachine
 import Testing
 
 @testable import TestSupport
 
+/// Health, capabilities, stats, metrics, and the cluster's own routes.
 @Suite("Information and cluster routes")
 struct InfoRouteTests {
     @Test("health is exactly the five keys")

@@ -1,4 +1,3 @@
-/// Answers that are too large to hold are streams of one state of the store, and say what small ones would.
 import HTTPServer
 import JSON
 import StateMachine
@@ -8,6 +7,7 @@ import Testing
 @testable import Operations
 @testable import TestSupport
 
+/// Answers that are too large to hold are streams of one state of the store, and say what small ones would.
 struct LargeAnswerTests {
     private static let count = 40
     private static let list = "/api/v1/memories?limit=40&cursor="

@@ -1,4 +1,3 @@
-/// Promote, forget, consolidate, collect, archive and back (http-api §5.6, §8; semantics §2.4, §2.5, §2.9, §2.10).
 import JSON
 import StateMachine
 import Testing
@@ -7,6 +6,7 @@ import Testing
 @testable import HTTPServer
 @testable import TestSupport
 
+/// Promote, forget, consolidate, collect, archive and back (http-api §5.6, §8; semantics §2.4, §2.5, §2.9, §2.10).
 @Suite struct LifecycleRouteTests {
     private static func memory(_ contract: Contract, _ id: String) async -> JSONValue? {
         await contract.send("GET", "/api/v1/memories/\(id)").json["memory"]

@@ -1,4 +1,3 @@
-/// Create, get, update, delete and bulk: shapes and effects, over a real store.
 import JSON
 import StateMachine
 import Testing
@@ -8,6 +7,7 @@ import Testing
 @testable import Operations
 @testable import TestSupport
 
+/// Create, get, update, delete and bulk: shapes and effects, over a real store.
 @Suite("Memory routes")
 struct MemoryRouteTests {
     @Test("create answers 201 with the request's values and the new row's tag")

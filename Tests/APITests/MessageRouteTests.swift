@@ -1,10 +1,10 @@
-/// Notify, inbox, sessions, subscriptions, export and import, and what SDKs of v0.6.3 send (http-api §8, §15, §16, §20).
 import JSON
 import StateMachine
 import Testing
 
 @testable import TestSupport
 
+/// Notify, inbox, sessions, subscriptions, export and import, and what SDKs of v0.6.3 send (http-api §8, §15, §16, §20).
 @Suite struct MessageRouteTests {
     @Test("a message reaches the inbox under its sender's own name, in both forms, and is read only by recall")
     func messages() async throws {

@@ -1,4 +1,3 @@
-/// The OpenAPI document describes every route and every field that a route reads, and docs/ holds a current copy.
 import Foundation
 import JSON
 import Testing
@@ -7,6 +6,7 @@ import Testing
 @testable import HTTPServer
 @testable import TestSupport
 
+/// The OpenAPI document describes every route and every field that a route reads, and docs/ holds a current copy.
 struct OpenAPITests {
     private static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().path + "/../../"
 

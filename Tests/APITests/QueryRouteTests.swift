@@ -1,10 +1,10 @@
-/// List, search and recall: parameters, order, shapes and side effects, over a real store.
 import JSON
 import Testing
 
 @testable import HTTPServer
 @testable import TestSupport
 
+/// List, search and recall: parameters, order, shapes and side effects, over a real store.
 @Suite("Query routes")
 struct QueryRouteTests {
     private func titles(_ response: APIResponse, _ key: String) -> [String] {

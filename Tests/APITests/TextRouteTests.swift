@@ -1,10 +1,10 @@
-/// Text as people type it and as Windows saves it, through every way of writing.
 import JSON
 import StateMachine
 import Testing
 
 @testable import TestSupport
 
+/// Text as people type it and as Windows saves it, through every way of writing.
 @Suite("Text")
 struct TextRouteTests {
     private static let content = "first line\r\nsecond line\r\n"

@@ -1,4 +1,3 @@
-/// A request with `traceparent` leaves one line that ties its trace to the log, and no header can harm request or line.
 import Logging
 import Synchronization
 import Testing
@@ -9,6 +8,7 @@ import Testing
 @testable import Operations
 @testable import TestSupport
 
+/// A request with `traceparent` leaves one line that ties its trace to the log, and no header can harm request or line.
 struct TraceTests {
     private static let traceID = "7d1c0a55e3b94f2c8a6e41d09b37f5c2"
     private static let parent = "00-\(traceID)-5be1f07a93c2d846-01"

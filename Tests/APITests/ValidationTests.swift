@@ -1,9 +1,9 @@
-/// Each rule of the contract's validation table, through the route, with its exact text.
 import JSON
 import Testing
 
 @testable import TestSupport
 
+/// Each rule of the contract's validation table, through the route, with its exact text.
 @Suite("Validation")
 struct ValidationTests {
     private static func body(_ members: [(String, JSONValue)]) -> String {

@@ -1,10 +1,10 @@
-/// The file of a backup: whatever is done to its bytes, the decoder notices.
 import JSON
 import RaftCore
 import Testing
 
 @testable import BackupFormat
 
+/// The file of a backup: whatever is done to its bytes, the decoder notices.
 struct BackupFileTests {
     private struct Sample {
         var manifest = BackupManifest()

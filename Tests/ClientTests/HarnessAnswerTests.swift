@@ -1,4 +1,3 @@
-/// What the fault harness makes of answers: a write that may have happened must never be noted as failed, nor the reverse.
 import Client
 import Harness
 import JSON
@@ -6,6 +5,7 @@ import Testing
 
 @testable import TestSupport
 
+/// What the fault harness makes of answers: a write that may have happened must never be noted as failed, nor the reverse.
 @Suite("The harness files every end of a write under what the node promised", .timeLimit(.minutes(1)))
 struct HarnessAnswerTests {
     private func end(of reply: ScriptedNode.Reply) async throws -> String {

@@ -1,10 +1,10 @@
-/// Fail-over, retries and typed answers of the client against scripted nodes.
 import Client
 import Synchronization
 import Testing
 
 @testable import TestSupport
 
+/// Fail-over, retries and typed answers of the client against scripted nodes.
 @Suite("The client fails over by itself and never repeats a write under another key", .timeLimit(.minutes(1)))
 struct MemoryClientTests {
     private static let stored = #"{"agent_id":"a","id":"id-1","namespace":"n","tier":"mid","title":"t"}"#

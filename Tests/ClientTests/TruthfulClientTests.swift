@@ -1,10 +1,10 @@
-/// The client among frozen nodes, proxies and other people's servers.
 import Client
 import Synchronization
 import Testing
 
 @testable import TestSupport
 
+/// The client among frozen nodes, proxies and other people's servers.
 @Suite(.timeLimit(.minutes(1))) struct TruthfulClientTests {
     private static let stored = #"{"id":"id-1"}"#
     private static let members = #"{"cluster_id":"c","node_id":1,"term":1,"members":[]}"#

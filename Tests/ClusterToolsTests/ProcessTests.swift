@@ -1,6 +1,3 @@
-/// Tests of child processes, ports and directories.
-///
-/// They must leave no process or directory behind.
 import Foundation
 import Testing
 
@@ -9,6 +6,9 @@ import Testing
 @testable import Posix
 @testable import TestSupport
 
+/// Tests of child processes, ports and directories.
+///
+/// They must leave no process or directory behind.
 @Suite("Child processes are started alone and never left behind", .timeLimit(.minutes(1)))
 struct ProcessTests {
     private func shell(_ script: String, in directory: TemporaryDirectory) throws -> ChildProcess {

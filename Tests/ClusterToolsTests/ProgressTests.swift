@@ -1,7 +1,7 @@
-/// The line that shows long work, on a clock that the tests set.
 import ClusterTools
 import Testing
 
+/// The line that shows long work, on a clock that the tests set.
 struct ProgressTests {
     private let start = ContinuousClock.now
 

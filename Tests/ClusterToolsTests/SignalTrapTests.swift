@@ -1,12 +1,12 @@
-/// Signals of a process that traps them more than once.
-///
-/// Never send a signal that nobody listens for, or two to one body: either would end the test process.
 import Foundation
 import Testing
 
 @testable import ClusterTools
 @testable import Posix
 
+/// Signals of a process that traps them more than once.
+///
+/// Never send a signal that nobody listens for, or two to one body: either would end the test process.
 @Suite("Signals are heard in every use of the trap", .serialized, .timeLimit(.minutes(1)))
 struct SignalTrapTests {
     /// Cut short by the signal that it sends to its own process.

@@ -1,10 +1,10 @@
-/// What the doctor makes of states that are hard to bring real nodes into.
 import JSON
 import Testing
 
 @testable import Client
 @testable import Doctor
 
+/// What the doctor makes of states that are hard to bring real nodes into.
 struct DoctorChecksTests {
     private func report(_ id: Int64 = 1, _ changes: JSONValue = [:]) throws -> NodeReport {
         let usual: JSONValue = [

@@ -1,11 +1,11 @@
-/// The verification behind demo and drills, against nodes that were made to lie.
-///
-/// It has to notice every broken promise.
 import Client
 import ClusterTools
 import Drills
 import Testing
 
+/// The verification behind demo and drills, against nodes that were made to lie.
+///
+/// It has to notice every broken promise.
 @Suite("The verification fails when, and only when, a promise was broken", .timeLimit(.minutes(1)))
 struct ClusterVerifierTests {
     private static let rows = (0..<5).map {

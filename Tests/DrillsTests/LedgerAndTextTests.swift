@@ -1,4 +1,5 @@
-/// The ledger, the source of texts, and everything that prints.
+// The ledger, the source of texts, and everything that prints.
+
 import Client
 import Foundation
 import JSON

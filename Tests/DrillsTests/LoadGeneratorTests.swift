@@ -1,4 +1,3 @@
-/// The load generator, against a server of its own that answers as told.
 import Client
 import Foundation
 import JSON
@@ -10,6 +9,7 @@ import Testing
 @testable import Drills
 @testable import Posix
 
+/// The load generator, against a server of its own that answers as told.
 @Suite struct LoadGeneratorTests {
     @Test func `quantiles are right to one part in 128, from microseconds to minutes`() {
         for scale: UInt64 in [1, 37, 1000, 60_000] {

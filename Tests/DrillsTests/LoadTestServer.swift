@@ -1,10 +1,10 @@
-/// A server that answers every request as it is told, by the number of the request.
-///
-/// It knows just enough HTTP to tell requests apart. Use the real server instead wherever possible.
 import NIOCore
 import NIOPosix
 import Synchronization
 
+/// A server that answers every request as it is told, by the number of the request.
+///
+/// It knows just enough HTTP to tell requests apart. Use the real server instead wherever possible.
 enum LoadTestServer {
     enum Behaviour: Sendable {
         case answer(status: Int, body: String)

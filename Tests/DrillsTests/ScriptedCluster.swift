@@ -1,6 +1,3 @@
-/// Three scripted nodes that agree on a set of rows, for tests that then make one of them disagree.
-///
-/// The nodes never repair a difference by themselves.
 import Client
 import Foundation
 import JSON
@@ -8,6 +5,9 @@ import Synchronization
 
 @testable import TestSupport
 
+/// Three scripted nodes that agree on a set of rows, for tests that then make one of them disagree.
+///
+/// The nodes never repair a difference by themselves.
 final class ScriptedCluster: Sendable {
     struct Row: Sendable {
         var id: String

@@ -1,4 +1,5 @@
-/// The cache: what it remembers, what it forgets first, and that it stays whole under many callers.
+// The cache: what it remembers, what it forgets first, and that it stays whole under many callers.
+
 import Synchronization
 import Testing
 

@@ -1,4 +1,5 @@
-/// The network with weights that are made up, so that it is tested where no model was fetched.
+// The network with weights that are made up, so that it is tested where no model was fetched.
+
 import CTensorKernels
 import Foundation
 import Testing

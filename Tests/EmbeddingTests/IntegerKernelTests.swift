@@ -1,4 +1,5 @@
-/// The product in 8-bit integers, in every variant that this processor can run.
+// The product in 8-bit integers, in every variant that this processor can run.
+
 import CTensorKernels
 import Testing
 

@@ -1,12 +1,12 @@
-/// The vectors of 8-bit kernels against those of floats, for each published embedder that was fetched.
-///
-/// Vectors of all kernels and of earlier releases are stored and compared under one tag, so they have to be close.
-/// `bench/embedding/run` measures the same over all sentences of the fixture.
 import Foundation
 import Testing
 
 @testable import Embedding
 
+/// The vectors of 8-bit kernels against those of floats, for each published embedder that was fetched.
+///
+/// Vectors of all kernels and of earlier releases are stored and compared under one tag, so they have to be close.
+/// `bench/embedding/run` measures the same over all sentences of the fixture.
 @Suite struct IntegerParityTests {
     /// Without the rotation of their inputs the kernels reach 0.992.
     private static let cosineMin = 0.997

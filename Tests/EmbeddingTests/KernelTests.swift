@@ -1,10 +1,10 @@
-/// The kernels of every instruction set against the same formulas in double precision.
 import CTensorKernels
 import Foundation
 import Testing
 
 @testable import Embedding
 
+/// The kernels of every instruction set against the same formulas in double precision.
 @Suite("Tensor kernels")
 struct KernelTests {
     /// Numbers between -1 and 1 that only look random.

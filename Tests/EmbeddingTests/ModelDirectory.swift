@@ -1,12 +1,12 @@
-/// Where the tests find the model and the fixtures.
-///
-/// Nothing is downloaded: without a model, the tests that need it are skipped.
 import Foundation
 import JSON
 import Testing
 
 @testable import Embedding
 
+/// Where the tests find the model and the fixtures.
+///
+/// Nothing is downloaded: without a model, the tests that need it are skipped.
 enum ModelDirectory {
     /// `MNEME_MODEL_DIR`, or where `make model` puts it.
     static let path: String = {

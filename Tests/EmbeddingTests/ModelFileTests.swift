@@ -1,9 +1,9 @@
-/// Files that are truncated, damaged or made to deceive: each is refused with the name of what is wrong, none crashes.
 import Foundation
 import Testing
 
 @testable import Embedding
 
+/// Files that are truncated, damaged or made to deceive: each is refused with the name of what is wrong, none crashes.
 @Suite("Model file")
 struct ModelFileTests {
     /// Runs `body` with a file of these bytes.

@@ -1,11 +1,11 @@
-/// The published models against PyTorch, each only where `mneme model fetch` has put it. The fixture is written by
-/// `scripts/model-parity.py`.
 import Foundation
 import JSON
 import Testing
 
 @testable import Embedding
 
+/// The published models against PyTorch, each only where `mneme model fetch` has put it. The fixture is written by
+/// `scripts/model-parity.py`.
 @Suite struct NamedModelTests {
     private static func folder(_ model: KnownModel) -> String? {
         ModelFolders(environment: ProcessInfo.processInfo.environment).installed(model)

@@ -1,10 +1,10 @@
-/// The vectors: equal to those of an independent implementation, of every instruction set, alone, in company and at once.
 import CTensorKernels
 import Foundation
 import Testing
 
 @testable import Embedding
 
+/// The vectors: equal to those of an independent implementation, of every instruction set, alone, in company and at once.
 @Suite("Embedding parity", .enabled(if: ModelDirectory.isPresent, ModelDirectory.explanation))
 struct ParityTests {
     /// All of them in a release build. Without optimisation the kernels take ten times as long, so a debug build leaves out

@@ -1,8 +1,8 @@
-/// Scratch memory: never shared by two calls, and not hoarded after a burst.
 import Testing
 
 @testable import Embedding
 
+/// Scratch memory: never shared by two calls, and not hoarded after a burst.
 @Suite("Scratch pool")
 struct ScratchPoolTests {
     @Test("calls at the same time get different scratches; what is idle is used again, up to the limit")

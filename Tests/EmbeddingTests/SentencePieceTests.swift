@@ -1,8 +1,8 @@
-/// The multilingual tokeniser on a vocabulary of a few pieces.
 import Testing
 
 @testable import Embedding
 
+/// The multilingual tokeniser on a vocabulary of a few pieces.
 @Suite struct SentencePieceTests {
     private static func field(_ number: UInt8, _ bytes: [UInt8]) -> [UInt8] {
         [number << 3 | 2, UInt8(bytes.count)] + bytes

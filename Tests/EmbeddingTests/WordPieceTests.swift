@@ -1,8 +1,8 @@
-/// The tokeniser: with a small vocabulary what each rule does, with the real one the ids of the reference.
 import Testing
 
 @testable import Embedding
 
+/// The tokeniser: with a small vocabulary what each rule does, with the real one the ids of the reference.
 @Suite("WordPiece")
 struct WordPieceTests {
     static let pieces = [

@@ -1,4 +1,3 @@
-/// Certificates as an operator meets them: made, put into a running cluster, renewed, damaged and joined with.
 import Client
 import ClusterTools
 import Foundation
@@ -6,6 +5,7 @@ import JSON
 import TestCertificates
 import Testing
 
+/// Certificates as an operator meets them: made, put into a running cluster, renewed, damaged and joined with.
 @Suite(.serialized, .timeLimit(.minutes(3))) struct ClusterTLSTests {
     @discardableResult
     private func run(_ words: String, _ yard: Yard, code: Int32 = 0) async throws -> String {

@@ -1,10 +1,10 @@
-/// The command line of v0.6.3: shell scripts against the executable, and the parser by itself.
 import Foundation
 import TestCertificates
 import Testing
 
 @testable import LegacyCLI
 
+/// The command line of v0.6.3: shell scripts against the executable, and the parser by itself.
 @Suite(.serialized) struct CommandLineTests {
     private static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().path + "/../.."
 

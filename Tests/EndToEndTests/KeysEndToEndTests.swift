@@ -1,4 +1,5 @@
-/// The commands of docs/security.md against real nodes.
+// The commands of docs/security.md against real nodes.
+
 import Client
 import ClusterTools
 import Foundation

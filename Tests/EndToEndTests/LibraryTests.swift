@@ -1,7 +1,7 @@
-/// The names that docs/client.md promises do what it says, with `MnemeClient` as the only import.
 import MnemeClient
 import Testing
 
+/// The names that docs/client.md promises do what it says, with `MnemeClient` as the only import.
 struct LibraryTests {
     @Test func `a program stores, changes, links, recalls and deletes`() async throws {
         try await RealCluster.run(nodes: 1) { cluster in

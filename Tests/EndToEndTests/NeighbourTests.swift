@@ -1,10 +1,10 @@
-/// Real clusters under the default name that meet by mistake, and addresses that are not where a node listens.
 import Client
 import ClusterTools
 import Foundation
 import Posix
 import Testing
 
+/// Real clusters under the default name that meet by mistake, and addresses that are not where a node listens.
 @Suite(.serialized) struct NeighbourTests {
     /// The identity comes with the first rise of the feature level, which a member that never answers would hold up.
     private func identified(_ yard: Yard) async throws {

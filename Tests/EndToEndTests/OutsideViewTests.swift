@@ -1,9 +1,9 @@
-/// Real nodes are what their OpenAPI document, their alerts and their dashboard take them for.
 import ClusterTools
 import Foundation
 import Posix
 import Testing
 
+/// Real nodes are what their OpenAPI document, their alerts and their dashboard take them for.
 @Suite(.serialized) struct OutsideViewTests {
     private static func run(_ script: String, _ arguments: [String] = []) async throws {
         let path = URL(fileURLWithPath: #filePath + "/../../Integration/ExternalTools/" + script).standardized.path

@@ -1,4 +1,3 @@
-/// Exit codes of real processes whose output is full, closed or unread, and of process 1.
 import Client
 import ClusterTools
 import Foundation
@@ -6,6 +5,7 @@ import Harness
 import Posix
 import Testing
 
+/// Exit codes of real processes whose output is full, closed or unread, and of process 1.
 @Suite(.serialized) struct ProcessLifeTests {
     @Test(arguments: ["> full 2>&1", "> /dev/full 2>&1", "<&- >&- 2>&-"])
     func `a node serves and ends with the right code wherever its output leads`(output: String) async throws {

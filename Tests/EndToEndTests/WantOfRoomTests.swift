@@ -1,9 +1,9 @@
-/// A node that lacks room names that as the cause, and only where it is one.
 import Client
 import ClusterTools
 import Foundation
 import Testing
 
+/// A node that lacks room names that as the cause, and only where it is one.
 @Suite(.serialized) struct WantOfRoomTests {
     @Test func `a limit on the size of files is named`() async throws {
         try await Yard.run { yard in

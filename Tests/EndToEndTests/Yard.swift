@@ -1,10 +1,10 @@
-/// Processes that a test starts through a shell, so that it can say where their output leads. None outlives the test.
 import Client
 import ClusterTools
 import Foundation
 import Posix
 import Testing
 
+/// Processes that a test starts through a shell, so that it can say where their output leads. None outlives the test.
 final class Yard {
     struct Process {
         var child: ChildProcess

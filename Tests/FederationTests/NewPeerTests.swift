@@ -1,4 +1,3 @@
-/// A peer that the log has never heard of.
 import Foundation
 import Logging
 import NIOPosix
@@ -10,6 +9,7 @@ import Testing
 @testable import HTTPServer
 @testable import TestSupport
 
+/// A peer that the log has never heard of.
 struct NewPeerTests {
     @Test func `a new peer is told what was deleted since the election, and no older deletion`()
         async throws

@@ -1,10 +1,10 @@
-/// The items for a page of changes that later changes have overtaken.
 import StateMachine
 import Testing
 
 @testable import Federation
 @testable import TestSupport
 
+/// The items for a page of changes that later changes have overtaken.
 @Suite struct PushItemTests {
     @Test(arguments: [PushList.deletions, .archives])
     func `a rename frees its title at the peer although the memory has gone since`(list: PushList) async throws {

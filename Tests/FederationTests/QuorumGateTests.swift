@@ -1,10 +1,10 @@
-/// Which peers count as having a write.
 import NIOPosix
 import StateMachine
 import Testing
 
 @testable import Federation
 
+/// Which peers count as having a write.
 @Suite struct QuorumGateTests {
     @Test func `a write from before the stream of changes counts at a peer only when its copy is done`() async throws {
         let peer = try PeerURL(parsing: "http://127.0.0.1:1")

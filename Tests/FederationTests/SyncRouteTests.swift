@@ -1,4 +1,3 @@
-/// `POST /sync/push` and `GET /sync/since` as nodes of v0.6.3 use them (federation §1; http-api §14).
 import JSON
 import StateMachine
 import Testing
@@ -7,6 +6,7 @@ import Testing
 @testable import Operations
 @testable import TestSupport
 
+/// `POST /sync/push` and `GET /sync/since` as nodes of v0.6.3 use them (federation §1; http-api §14).
 @Suite struct SyncRouteTests {
     private static func memory(
         _ id: String, title: String? = nil, at: String = "2026-01-01T10:00:00.250+00:00", extra: String = ""

@@ -1,7 +1,7 @@
-/// A few thousand hostile inputs with every test run; `make fuzz` feeds a million to each.
 import Fuzzers
 import Testing
 
+/// A few thousand hostile inputs with every test run; `make fuzz` feeds a million to each.
 @Suite struct FuzzTests {
     @Test func `hostile bytes are refused, or read as exactly what they are`() async {
         var fuzzer = CommandFuzzer(seed: 3)

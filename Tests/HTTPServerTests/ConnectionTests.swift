@@ -1,4 +1,3 @@
-/// Clients that leave, stop halfway, send garbage or do not read, and answers that are streams or files.
 import Foundation
 import NIOCore
 import Synchronization
@@ -7,6 +6,7 @@ import Testing
 @testable import HTTPServer
 @testable import TestSupport
 
+/// Clients that leave, stop halfway, send garbage or do not read, and answers that are streams or files.
 @Suite(.serialized) struct ConnectionTests {
     private static let get = "GET / HTTP/1.1\r\nHost: x\r\n\r\n"
     private static let megabyte = [UInt8](repeating: UInt8(ascii: "x"), count: 1 << 20)

@@ -1,4 +1,5 @@
-/// The listener over real sockets: framing, limits, keep-alive, stop, and an address in use.
+// The listener over real sockets: framing, limits, keep-alive, stop, and an address in use.
+
 import Foundation
 import JSON
 import Synchronization

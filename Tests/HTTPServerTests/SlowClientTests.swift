@@ -1,4 +1,5 @@
-/// Clients that send a byte now and then, to keep a server waiting (slow loris): they are ended, and nobody else notices.
+// Clients that send a byte now and then, to keep a server waiting (slow loris): they are ended, and nobody else notices.
+
 import Foundation
 import Synchronization
 import Testing

@@ -1,4 +1,3 @@
-/// The HTTP listener behind TLS: who is served, who is turned away, and that nobody can hold the node up.
 import Foundation
 import NIOCore
 import NIOPosix
@@ -9,6 +8,7 @@ import Testing
 @testable import HTTPServer
 @testable import Server
 
+/// The HTTP listener behind TLS: who is served, who is turned away, and that nobody can hold the node up.
 @Suite("TLS listener")
 struct TLSListenerTests {
     /// Runs `body` against a listener with TLS, and stops it while whatever `body` has opened is still open.

@@ -1,9 +1,9 @@
-/// What directed faults decide before they touch a cluster: who is where, and which byte is hit.
 import Foundation
 import Testing
 
 @testable import Harness
 
+/// What directed faults decide before they touch a cluster: who is where, and which byte is hit.
 @Suite struct DirectedFaultTests {
     @Test(arguments: [3, 4, 5, 7])
     func `whoever replaces a leader behind its back is a majority, and hears nothing of its side`(count: Int) throws {

@@ -1,4 +1,3 @@
-/// What counts as a fault that happened, and when there were enough.
 import Foundation
 import JSON
 import Synchronization
@@ -6,6 +5,7 @@ import Testing
 
 @testable import Harness
 
+/// What counts as a fault that happened, and when there were enough.
 @Suite(.timeLimit(.minutes(1))) struct FaultEvidenceTests {
     // MARK: damage
 

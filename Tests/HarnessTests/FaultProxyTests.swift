@@ -1,4 +1,3 @@
-/// The proxy between nodes, with bytes that look like those of nodes.
 import Client
 import Foundation
 import NIOCore
@@ -8,6 +7,7 @@ import Testing
 
 @testable import Harness
 
+/// The proxy between nodes, with bytes that look like those of nodes.
 @Suite(.timeLimit(.minutes(1))) struct FaultProxyTests {
     /// A frame without a valid checksum: the proxy does not look at it.
     private static func frame(_ body: [UInt8]) -> ByteBuffer {

@@ -1,9 +1,9 @@
-/// Transactions over lists, as the workload carries them out on a document.
 import JSON
 import Testing
 
 @testable import Harness
 
+/// Transactions over lists, as the workload carries them out on a document.
 @Suite struct ListDocumentTests {
     @Test func `a transaction reads what it appended before, and nothing later`() {
         let document = JSONObject([("a", [1])])

@@ -1,10 +1,10 @@
-/// Network namespaces on a system that only pretends to have them.
 import Foundation
 import Synchronization
 import Testing
 
 @testable import Harness
 
+/// Network namespaces on a system that only pretends to have them.
 @Suite(.timeLimit(.minutes(1))) struct NetworkNamespacesTests {
     /// Notes every command and does nothing; those with one word fail.
     private final class PretendSystem: Sendable {

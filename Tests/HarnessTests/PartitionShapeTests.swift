@@ -1,8 +1,8 @@
-/// The shapes of partitions, on paper.
 import Testing
 
 @testable import Harness
 
+/// The shapes of partitions, on paper.
 @Suite struct PartitionShapeTests {
     private func links(_ shape: PartitionShape, count: Int = 5, seed: UInt64 = 1) -> Set<Link> {
         var dice = Dice(seed: seed)

@@ -1,9 +1,9 @@
-/// The judge of runs on small disks finds what it is there for.
 import HistoryCheckers
 import Testing
 
 @testable import Harness
 
+/// The judge of runs on small disks finds what it is there for.
 @Suite struct SmallDisksTests {
     private static let logs = ["info installed a snapshot at 7"]
 

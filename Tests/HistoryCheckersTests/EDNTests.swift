@@ -1,10 +1,9 @@
-/// The notation of Jepsen's histories, read and written.
-
 import JSON
 import Testing
 
 @testable import HistoryCheckers
 
+/// The notation of Jepsen's histories, read and written.
 @Suite struct EDNTests {
     private func parse(_ text: String) throws -> JSONValue? {
         var parser = EDNParser(Array(text.utf8))

@@ -1,10 +1,9 @@
-/// Verdicts on histories of other harnesses: whole ones, and such that lack a part.
-
 import JSON
 import Testing
 
 @testable import HistoryCheckers
 
+/// Verdicts on histories of other harnesses: whole ones, and such that lack a part.
 @Suite struct ForeignHistoryTests {
     private func judge(_ text: String, by judging: ([Call]) -> Judgement) throws -> Judgement {
         let judgements = try HistoryImport.read(Array(text.utf8)).judgeForeign { [judging($0)] }

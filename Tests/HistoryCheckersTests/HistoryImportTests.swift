@@ -1,10 +1,9 @@
-/// Histories of others: three forms, one history.
-
 import JSON
 import Testing
 
 @testable import HistoryCheckers
 
+/// Histories of others: three forms, one history.
 @Suite struct HistoryImportTests {
     private func read(_ text: String, hasKeys: Bool? = nil) throws -> RunHistory {
         try HistoryImport.read(Array(text.utf8), hasKeys: hasKeys)

@@ -1,10 +1,9 @@
-/// The index-order check: never wrong about a true history, and hard to lie to.
-
 import JSON
 import Testing
 
 @testable import HistoryCheckers
 
+/// The index-order check: never wrong about a true history, and hard to lie to.
 @Suite struct IndexOrderTests {
     @Test("histories of a correct log pass, whatever was lost or refused")
     func validHistories() throws {

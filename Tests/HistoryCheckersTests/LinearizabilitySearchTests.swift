@@ -1,4 +1,4 @@
-/// The searches themselves: any sequential object, many operations without a known end, and honest limits.
+// The searches themselves: any sequential object, many operations without a known end, and honest limits.
 
 import JSON
 import Testing

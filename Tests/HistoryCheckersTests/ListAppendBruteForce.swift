@@ -1,11 +1,10 @@
+import HistoryCheckers
+import JSON
+
 /// Strict serializability by its definition: some order of the transactions gives every read what it saw, and agrees
 /// with real time.
 ///
 /// The search is as plain as possible and must share no logic with the judge that it checks.
-
-import HistoryCheckers
-import JSON
-
 struct ListAppendBruteForce {
     static func isStrictlySerializable(_ calls: [Call]) -> Bool {
         var search = ListAppendBruteForce(

@@ -1,10 +1,9 @@
-/// The judge of transactions against histories whose truth is known.
-
 import JSON
 import Testing
 
 @testable import HistoryCheckers
 
+/// The judge of transactions against histories whose truth is known.
 @Suite struct ListAppendJudgeTests {
     @Test("histories of a correct store pass, whatever was lost or refused")
     func validHistories() throws {

@@ -1,6 +1,6 @@
-/// Histories of transactions on lists whose verdict is known: valid ones, and each way of spoiling one.
-///
-/// A spoiled history contains a false answer that no order can explain.
+// Histories of transactions on lists whose verdict is known: valid ones, and each way of spoiling one.
+//
+// A spoiled history contains a false answer that no order can explain.
 
 import HistoryCheckers
 import JSON

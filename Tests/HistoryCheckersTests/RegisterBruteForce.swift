@@ -1,10 +1,9 @@
-/// Linearizability by its definition: some order of the operations fits the register and real time.
-///
-/// The search is as plain as possible and must share no logic with the judge that it checks.
-
 import HistoryCheckers
 import JSON
 
+/// Linearizability by its definition: some order of the operations fits the register and real time.
+///
+/// The search is as plain as possible and must share no logic with the judge that it checks.
 struct RegisterBruteForce {
     /// An order that fits, as places in `calls`; nil when there is none.
     static func order(of calls: [Call]) -> [Int]? {

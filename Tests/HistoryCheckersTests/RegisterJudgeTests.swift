@@ -1,10 +1,9 @@
-/// The linearizability judge against histories whose truth is known.
-
 import JSON
 import Testing
 
 @testable import HistoryCheckers
 
+/// The linearizability judge against histories whose truth is known.
 @Suite struct RegisterJudgeTests {
     @Test("histories of a correct register pass, whatever was lost or refused")
     func validHistories() throws {

@@ -1,7 +1,7 @@
-/// Histories of registers whose verdict is known: valid ones, and each way of spoiling one.
-///
-/// A spoiled history contains a false answer that no order can explain. Written values are unique where that depends on
-/// it.
+// Histories of registers whose verdict is known: valid ones, and each way of spoiling one.
+//
+// A spoiled history contains a false answer that no order can explain. Written values are unique where that depends on
+// it.
 
 import HistoryCheckers
 import JSON

@@ -1,6 +1,6 @@
-/// Clients at work on a correct object: histories that are valid by construction.
-///
-/// Every answer is one that the object gave at some moment between the request and the reply.
+// Clients at work on a correct object: histories that are valid by construction.
+//
+// Every answer is one that the object gave at some moment between the request and the reply.
 
 import HistoryCheckers
 import JSON

@@ -1,7 +1,7 @@
-/// The escaping of control characters in output.
 import JSON
 import Testing
 
+/// The escaping of control characters in output.
 @Suite struct EscapingTests {
     @Test func `control characters are escaped, and other text is left alone`() {
         let text = "a\u{1b}[2J\r\n\t\u{7f}\u{9b}\u{2028}\u{202e}\u{2066}\u{301}"

@@ -1,7 +1,7 @@
-/// What the parser accepts and refuses, and where it says the fault is.
 import JSON
 import Testing
 
+/// What the parser accepts and refuses, and where it says the fault is.
 @Suite("JSON parser")
 struct JSONParserTests {
     @Test("keeps integers, wide integers and fractions apart")

@@ -1,7 +1,7 @@
-/// The canonical encoding, and that parsing it gives the value back whatever the value is.
 import JSON
 import Testing
 
+/// The canonical encoding, and that parsing it gives the value back whatever the value is.
 @Suite("JSON writer")
 struct JSONWriterTests {
     @Test("compact, sorted bytewise at every level, slashes and non-ASCII as they are")

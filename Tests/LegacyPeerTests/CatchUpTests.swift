@@ -1,9 +1,9 @@
-/// The only repair that v0.6.3 has, with all that it misses.
 import JSON
 import Testing
 
 @testable import LegacyPeer
 
+/// The only repair that v0.6.3 has, with all that it misses.
 @Suite struct CatchUpTests {
     private static func time(_ second: Int) -> String { "2026-05-20T10:00:\(second < 10 ? "0" : "")\(second)+00:00" }
 

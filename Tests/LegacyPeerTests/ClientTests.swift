@@ -1,9 +1,9 @@
-/// What clients of one node can do, beyond what the tests of federation use.
 import JSON
 import Testing
 
 @testable import LegacyPeer
 
+/// What clients of one node can do, beyond what the tests of federation use.
 @Suite struct ClientTests {
     private func withPeer(_ body: (FormerPeer) async throws -> Void) async throws {
         try await withPeers(1, quorum: 0) { peers in try await body(peers[0]) }

@@ -1,10 +1,10 @@
-/// The faults of the model, its file, its clock, and the way to them from another process.
 import Foundation
 import JSON
 import Testing
 
 @testable import LegacyPeer
 
+/// The faults of the model, its file, its clock, and the way to them from another process.
 @Suite struct FaultTests {
     private static let push = JSONObject([("memories", [row("x", "T").json])])
 

@@ -1,9 +1,9 @@
-/// Two memories with one title, field by field, as v0.6.3 merges them.
 import JSON
 import Testing
 
 @testable import LegacyPeer
 
+/// Two memories with one title, field by field, as v0.6.3 merges them.
 @Suite struct MergeTests {
     private static let early = "2026-05-20T10:00:00+00:00"
     private static let late = "2026-05-20T11:00:00+00:00"

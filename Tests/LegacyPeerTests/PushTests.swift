@@ -1,9 +1,9 @@
-/// What a push does and what it is answered, over the wire.
 import JSON
 import Testing
 
 @testable import LegacyPeer
 
+/// What a push does and what it is answered, over the wire.
 @Suite struct PushTests {
     private static let time = "2026-05-20T10:00:00+00:00"
 

@@ -1,9 +1,9 @@
-/// What v0.6.3 lets in, at the edges of each limit.
 import JSON
 import Testing
 
 @testable import LegacyPeer
 
+/// What v0.6.3 lets in, at the edges of each limit.
 @Suite struct RulesTests {
     private typealias Change = (inout PeerMemory) -> Void
 

@@ -1,11 +1,11 @@
-/// Situations in which v0.6.3 loses or splits what it acknowledged, under the numbers that the compatibility notes give
-/// them. A model that did better would let the product pass for the wrong reason.
 import Foundation
 import JSON
 import Testing
 
 @testable import LegacyPeer
 
+/// Situations in which v0.6.3 loses or splits what it acknowledged, under the numbers that the compatibility notes give
+/// them. A model that did better would let the product pass for the wrong reason.
 @Suite struct ScenarioTests {
     /// Until every push has arrived everywhere, also those that nobody waits for.
     private func settled(_ peers: [FormerPeer], _ title: String) async throws {

@@ -1,10 +1,10 @@
-/// What leaves a node when a client writes, and what the client hears of it.
 import JSON
 import Synchronization
 import Testing
 
 @testable import LegacyPeer
 
+/// What leaves a node when a client writes, and what the client hears of it.
 @Suite struct SenderTests {
     /// The newest push that `peer` got, without what every push has.
     private func news(_ peer: FormerPeer, from sender: FormerPeer) throws -> (key: String?, fields: JSONObject) {

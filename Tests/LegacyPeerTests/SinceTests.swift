@@ -1,9 +1,9 @@
-/// The pull of v0.6.3, asked as others ask it.
 import JSON
 import Testing
 
 @testable import LegacyPeer
 
+/// The pull of v0.6.3, asked as others ask it.
 @Suite struct SinceTests {
     private func withRows(_ body: (FormerPeer) async throws -> Void) async throws {
         try await withPeers(1, quorum: 0) { peers in

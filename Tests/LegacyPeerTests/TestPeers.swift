@@ -1,6 +1,7 @@
-/// Starts model nodes on free ports for one test.
-///
-/// Its helpers wait for events, never for a fixed time.
+// Starts model nodes on free ports for one test.
+//
+// Its helpers wait for events, never for a fixed time.
+
 import Foundation
 import JSON
 import Testing

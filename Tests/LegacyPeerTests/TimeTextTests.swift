@@ -1,8 +1,8 @@
-/// Times as texts, there and back.
 import Testing
 
 @testable import LegacyPeer
 
+/// Times as texts, there and back.
 @Suite struct TimeTextTests {
     @Test(arguments: [
         (0, "1970-01-01T00:00:00+00:00"), (1_779_271_200_250_000_000, "2026-05-20T10:00:00.250+00:00"),

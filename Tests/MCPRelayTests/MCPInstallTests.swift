@@ -1,4 +1,3 @@
-/// Configuration files as people keep them get one entry more, and are the same again without it.
 import ClusterTools
 import Foundation
 import Harness
@@ -8,6 +7,7 @@ import Testing
 
 @testable import MCPRelay
 
+/// Configuration files as people keep them get one entry more, and are the same again without it.
 struct MCPInstallTests {
     private let entry = ServerEntry(
         executable: #"/opt/my "tools"/mneme"#, ["XDG_DATA_HOME": "/data", "TOKEN": "/secret"])

@@ -1,4 +1,5 @@
-/// Both eras of MCP at `POST /mcp`: envelopes, headers, errors, and the list of tools as strict clients read it.
+// Both eras of MCP at `POST /mcp`: envelopes, headers, errors, and the list of tools as strict clients read it.
+
 import JSON
 import Testing
 

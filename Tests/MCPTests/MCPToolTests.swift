@@ -1,4 +1,5 @@
-/// How tools read arguments, keep their promises and write results. `Tests/Integration/MCPSession` calls each of them on real nodes.
+// How tools read arguments, keep their promises and write results. `Tests/Integration/MCPSession` calls each of them on real nodes.
+
 import Harness
 import JSON
 import Testing

@@ -1,10 +1,10 @@
-/// A body that is taken while it arrives is the body that was sent, however it is framed and cut.
 import NIOCore
 import RaftCore
 import Testing
 
 @testable import MnemeHTTPClient
 
+/// A body that is taken while it arrives is the body that was sent, however it is framed and cut.
 struct BodySoFarTests {
     private static let body = String(repeating: "0123456789\r\n", count: 20)
 

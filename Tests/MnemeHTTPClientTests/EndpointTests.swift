@@ -1,7 +1,7 @@
-/// The text forms of endpoints.
 import Client
 import Testing
 
+/// The text forms of endpoints.
 @Suite("Endpoints are read with clear errors")
 struct EndpointTests {
     @Test(

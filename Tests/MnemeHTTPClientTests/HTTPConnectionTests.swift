@@ -1,6 +1,3 @@
-/// One connection against a scripted node.
-///
-/// These tests are about timeouts, so they wait for events and never for a fixed time.
 import NIOCore
 import NIOPosix
 import Testing
@@ -9,6 +6,9 @@ import Testing
 @testable import MnemeHTTPClient
 @testable import TestSupport
 
+/// One connection against a scripted node.
+///
+/// These tests are about timeouts, so they wait for events and never for a fixed time.
 @Suite("One connection pairs every request with its answer or a failure", .timeLimit(.minutes(1)))
 struct HTTPConnectionTests {
     private func connect(_ endpoint: Endpoint, limits: HTTPConnection.Limits = .init()) async throws -> HTTPConnection {

@@ -1,9 +1,9 @@
-/// Framing of HTTP/1.1 responses, byte for byte and however the bytes are cut.
 import NIOCore
 import Testing
 
 @testable import MnemeHTTPClient
 
+/// Framing of HTTP/1.1 responses, byte for byte and however the bytes are cut.
 @Suite("The response parser frames what RFC 9112 allows and refuses the rest")
 struct ResponseParserTests {
     /// Feeds the text in pieces of `size` bytes.

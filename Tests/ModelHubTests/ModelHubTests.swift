@@ -1,4 +1,3 @@
-/// Fetching a model from a hub that is scripted: whole, in parts, by detours, and wrong.
 import ClusterTools
 import Foundation
 import Posix
@@ -11,6 +10,7 @@ import TextFormats
 @testable import ModelHub
 @testable import TestSupport
 
+/// Fetching a model from a hub that is scripted: whole, in parts, by detours, and wrong.
 @Suite struct ModelHubTests {
     private static let content = String(repeating: "0123456789", count: 10)
 

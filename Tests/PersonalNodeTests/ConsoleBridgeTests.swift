@@ -1,4 +1,3 @@
-/// The bridge passes on what has its secret, and nothing else.
 import Client
 import HTTPServer
 import Testing
@@ -6,6 +5,7 @@ import Testing
 @testable import PersonalNode
 @testable import TestSupport
 
+/// The bridge passes on what has its secret, and nothing else.
 struct ConsoleBridgeTests {
     @Test func `only a request with the secret reaches the node, with its condition and the node's key`() async throws {
         let echo: HTTPServer.Handler = { request in

@@ -1,12 +1,11 @@
-/// Random faults over whole clusters: safety after every event, convergence at the end.
-///
-/// `RAFT_CHAOS_SEEDS=100000-102000` in the environment runs those seeds instead of the fixed few.
-
 import Foundation
 import Testing
 
 @testable import RaftCore
 
+/// Random faults over whole clusters: safety after every event, convergence at the end.
+///
+/// `RAFT_CHAOS_SEEDS=100000-102000` in the environment runs those seeds instead of the fixed few.
 @Suite struct ChaosTests {
     private static func seeds(_ standard: Int) -> [UInt64] {
         let asked = ProcessInfo.processInfo.environment["RAFT_CHAOS_SEEDS"]?.split(separator: "-") ?? []

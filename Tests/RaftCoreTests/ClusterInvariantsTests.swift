@@ -1,10 +1,9 @@
-/// The checker itself: what it must see, and what it must not take for a fault.
-
 import InvariantCheckers
 import Testing
 
 @testable import RaftCore
 
+/// The checker itself: what it must see, and what it must not take for a fault.
 @Suite struct ClusterInvariantsTests {
     private func view(
         _ id: UInt64, _ role: Role, term: UInt64, terms: [UInt64], commit: UInt64 = 0,

@@ -1,9 +1,8 @@
-/// Which configuration follows from which, without a log: every step there is, up to four voters.
-
 import Testing
 
 @testable import RaftCore
 
+/// Which configuration follows from which, without a log: every step there is, up to four voters.
 @Suite struct ConfigurationChangeTests {
     private func subsets(_ count: Int) -> [[NodeID]] {
         (0..<(1 << count)).map { bits in

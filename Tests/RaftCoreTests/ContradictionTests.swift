@@ -1,10 +1,9 @@
-/// Proof that some disk is older than it was: found at each place where it can show, and never in what a correct cluster
-/// sends, however late.
-
 import Testing
 
 @testable import RaftCore
 
+/// Proof that some disk is older than it was: found at each place where it can show, and never in what a correct cluster
+/// sends, however late.
 @Suite struct ContradictionTests {
     private func findings(_ node: CoreDriver) -> [Contradiction.Finding] { node.contradictions.map(\.finding) }
 

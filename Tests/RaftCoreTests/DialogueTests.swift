@@ -1,13 +1,12 @@
-/// Plays every dialogue in `Dialogues/`: situations of the literature and of the bug catalogue, message by message.
-///
-/// With `MNEME_REWRITE_DIALOGUES=1` in the environment the files are rewritten with what is printed now; the difference
-/// is then read, line by line, in the version control.
-
 import Foundation
 import Testing
 
 @testable import RaftCore
 
+/// Plays every dialogue in `Dialogues/`: situations of the literature and of the bug catalogue, message by message.
+///
+/// With `MNEME_REWRITE_DIALOGUES=1` in the environment the files are rewritten with what is printed now; the difference
+/// is then read, line by line, in the version control.
 @Suite struct DialogueTests {
     private static let directory = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
         .appendingPathComponent("Dialogues")

@@ -1,9 +1,8 @@
-/// Terms, votes, PreVote, stickiness, check-quorum; catalogue bugs 1 to 8, 34, 35, 37, 38, 41, 44.
-
 import Testing
 
 @testable import RaftCore
 
+/// Terms, votes, PreVote, stickiness, check-quorum; catalogue bugs 1 to 8, 34, 35, 37, 38, 41, 44.
 @Suite struct ElectionTests {
     private let options = CoreOptions(heartbeatTicks: 2, electionTimeoutTicks: 10)
 

@@ -1,9 +1,8 @@
-/// The rules of figure 2 of the Raft paper, one by one.
-
 import Testing
 
 @testable import RaftCore
 
+/// The rules of figure 2 of the Raft paper, one by one.
 @Suite struct FigureTwoTests {
     // MARK: AppendEntries, receiver
 

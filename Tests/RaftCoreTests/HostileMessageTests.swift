@@ -1,9 +1,8 @@
-/// Nothing a network can deliver stops the process: random and extreme messages against every role.
-
 import Testing
 
 @testable import RaftCore
 
+/// Nothing a network can deliver stops the process: random and extreme messages against every role.
 @Suite struct HostileMessageTests {
     private func number(_ random: inout SplitMix64) -> UInt64 {
         switch random.next(below: 8) {

@@ -1,9 +1,8 @@
-/// Reads under a lease; catalogue bugs 47 and 48. Time comes from the clock given, in ticks of 10 ms.
-
 import Testing
 
 @testable import RaftCore
 
+/// Reads under a lease; catalogue bugs 47 and 48. Time comes from the clock given, in ticks of 10 ms.
 @Suite struct LeaseTests {
     private static let tick: UInt64 = 10_000_000
     private let options = CoreOptions(

@@ -1,9 +1,8 @@
-/// The in-memory log against a plain array that does the obvious thing.
-
 import Testing
 
 @testable import RaftCore
 
+/// The in-memory log against a plain array that does the obvious thing.
 @Suite struct LogTailTests {
     @Test func `random appends, cuts, evictions and compactions agree with a plain array`() {
         for seed: UInt64 in 1...40 {

@@ -1,9 +1,8 @@
-/// The last message of a conversation is lost, and nothing follows that would show it; catalogue bug 39.
-
 import Testing
 
 @testable import RaftCore
 
+/// The last message of a conversation is lost, and nothing follows that would show it; catalogue bug 39.
 @Suite struct LostMessageTests {
     @Test func `bug 39: the last append lost on the way is missed at the second heartbeat after it, and sent again`() {
         var cluster = TestCluster(nodes: 3)

@@ -1,10 +1,9 @@
-/// The rules of membership at one node: what is refused, what a truncation or a snapshot makes of the configuration,
-/// who is listened to. Catalogue bugs 9, 24 to 36.
-
 import Testing
 
 @testable import RaftCore
 
+/// The rules of membership at one node: what is refused, what a truncation or a snapshot makes of the configuration,
+/// who is listened to. Catalogue bugs 9, 24 to 36.
 @Suite struct MembershipRulesTests {
     private let options = CoreOptions(featureLevelMax: 0)
 

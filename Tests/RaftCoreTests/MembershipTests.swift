@@ -1,9 +1,8 @@
-/// Changes of membership in whole clusters: adding, removing, replacing, and leaders that fail on the way.
-
 import Testing
 
 @testable import RaftCore
 
+/// Changes of membership in whole clusters: adding, removing, replacing, and leaders that fail on the way.
 @Suite struct MembershipTests {
     private func started(_ count: Int = 3, joiners: Int = 0, options: CoreOptions = CoreOptions()) -> TestCluster {
         var cluster = TestCluster(nodes: count, options: options)

@@ -1,9 +1,8 @@
-/// Proposals on leaders and followers, their limits; catalogue bugs 70 and 71.
-
 import Testing
 
 @testable import RaftCore
 
+/// Proposals on leaders and followers, their limits; catalogue bugs 70 and 71.
 @Suite struct ProposalTests {
     private func forwards(_ messages: [Message]) -> [[UInt64]] {
         messages.compactMap {

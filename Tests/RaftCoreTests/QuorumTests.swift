@@ -1,9 +1,8 @@
-/// Majorities, joint majorities and the bytes of a configuration.
-
 import Testing
 
 @testable import RaftCore
 
+/// Majorities, joint majorities and the bytes of a configuration.
 @Suite struct QuorumTests {
     private func ids(_ count: Int, from first: UInt64 = 1) -> [NodeID] {
         (0..<count).map { NodeID(first + UInt64($0)) }

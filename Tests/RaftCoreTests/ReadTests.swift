@@ -1,9 +1,8 @@
-/// Linearizable reads on leaders and followers; catalogue bugs 45, 46, 49, 50.
-
 import Testing
 
 @testable import RaftCore
 
+/// Linearizable reads on leaders and followers; catalogue bugs 45, 46, 49, 50.
 @Suite struct ReadTests {
     private func leaderWithCommit() -> CoreDriver {
         var node = CoreDriver()

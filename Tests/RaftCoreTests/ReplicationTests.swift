@@ -1,9 +1,8 @@
-/// Log and commit; catalogue bugs 10 to 23, 39 and 72.
-
 import Testing
 
 @testable import RaftCore
 
+/// Log and commit; catalogue bugs 10 to 23, 39 and 72.
 @Suite struct ReplicationTests {
     // MARK: Commit
 

@@ -1,9 +1,8 @@
-/// Catching up from the disk and by snapshot, compaction, restart; catalogue bugs 30, 55, 56.
-
 import Testing
 
 @testable import RaftCore
 
+/// Catching up from the disk and by snapshot, compaction, restart; catalogue bugs 30, 55, 56.
 @Suite struct SnapshotTests {
     private func lagging(options: CoreOptions, compacted: Bool) -> TestCluster {
         var cluster = TestCluster(nodes: 3, options: options)

@@ -1,10 +1,9 @@
-/// Who is listened to, who may stand, who may vote: removed nodes, lost directories, nodes without a cluster; catalogue
-/// bugs 9, 34 and 35.
-
 import Testing
 
 @testable import RaftCore
 
+/// Who is listened to, who may stand, who may vote: removed nodes, lost directories, nodes without a cluster; catalogue
+/// bugs 9, 34 and 35.
 @Suite struct StandingTests {
     private let options = CoreOptions(heartbeatTicks: 2, electionTimeoutTicks: 10)
 

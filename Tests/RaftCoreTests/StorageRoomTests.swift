@@ -1,9 +1,8 @@
-/// Disks that are nearly full: no commands, but a leader can always be elected, read from and given other members.
-
 import Testing
 
 @testable import RaftCore
 
+/// Disks that are nearly full: no commands, but a leader can always be elected, read from and given other members.
 @Suite struct StorageRoomTests {
     private let options = CoreOptions(heartbeatTicks: 2, electionTimeoutTicks: 10, featureLevelMax: 0)
 

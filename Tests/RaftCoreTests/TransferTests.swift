@@ -1,9 +1,8 @@
-/// Handing over leadership: on request, by priority, because a node is unfit; catalogue bugs 40 and 47.
-
 import Testing
 
 @testable import RaftCore
 
+/// Handing over leadership: on request, by priority, because a node is unfit; catalogue bugs 40 and 47.
 @Suite struct TransferTests {
     private let options = CoreOptions(heartbeatTicks: 2, electionTimeoutTicks: 10, featureLevelMax: 0)
 

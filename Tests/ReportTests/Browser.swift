@@ -1,11 +1,11 @@
-/// A real browser that opens pages without a window and gives back what became of them.
-///
-/// The browser runs under a deadline and must leave no process or file behind.
 import Foundation
 import Testing
 
 @testable import Report
 
+/// A real browser that opens pages without a window and gives back what became of them.
+///
+/// The browser runs under a deadline and must leave no process or file behind.
 enum Browser {
     static let reason: Comment = "needs Chromium or Chrome on the search path"
     static let executable: String? = {

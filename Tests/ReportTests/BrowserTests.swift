@@ -1,11 +1,11 @@
-/// Tests that open the pages in a browser.
-///
-/// They check that scripts run to their end and react to a link. They must not pass if no browser ran.
 import HistoryCheckers
 import Testing
 
 @testable import Report
 
+/// Tests that open the pages in a browser.
+///
+/// They check that scripts run to their end and react to a link. They must not pass if no browser ran.
 @Suite(.enabled(if: Browser.executable != nil, Browser.reason))
 struct BrowserTests {
     private enum Sample: Int, CaseIterable {

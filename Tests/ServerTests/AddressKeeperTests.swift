@@ -1,10 +1,10 @@
-/// What a node tells the cluster of members that answer at another address.
 import Raft
 import RaftTCP
 import Testing
 
 @testable import Server
 
+/// What a node tells the cluster of members that answer at another address.
 @Suite struct AddressKeeperTests {
     @Test func `every member that answers somewhere else is told of, the leader and the others`() throws {
         let members = (1...3).map { Member(id: NodeID(UInt64($0)), address: "10.0.0.\($0):9177") }

@@ -1,4 +1,3 @@
-/// A node's clock beside what the nodes agree on, with clocks that the test turns.
 import Raft
 import StateMachine
 import Synchronization
@@ -6,6 +5,7 @@ import Testing
 
 @testable import Server
 
+/// A node's clock beside what the nodes agree on, with clocks that the test turns.
 @Suite struct ClusterClockTests {
     private static let second: Int64 = 1_000_000_000
     private static let day = 86_400 * second

@@ -1,4 +1,3 @@
-/// What a node remembers of its leaders.
 import Raft
 import Service
 import Testing
@@ -6,6 +5,7 @@ import Testing
 @testable import Server
 @testable import StateMachine
 
+/// What a node remembers of its leaders.
 struct LeaderWatchTests {
     /// From node 2, which has applied entry 7.
     private static func heartbeat(digest: [UInt8]) -> RaftMessage {

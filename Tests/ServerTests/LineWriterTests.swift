@@ -1,9 +1,9 @@
-/// A log whose reader stops, and comes back.
 import Foundation
 import Testing
 
 @testable import Server
 
+/// A log whose reader stops, and comes back.
 @Suite(.timeLimit(.minutes(1))) struct LineWriterTests {
     @Test func `every line is either written in order or counted, and the gap is reported`() {
         let pipe = Pipe()

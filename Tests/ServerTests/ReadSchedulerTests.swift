@@ -1,4 +1,3 @@
-/// Nobody waits for somebody else's read. The long reads here never end by themselves, so no test measures a time.
 import StateMachine
 import Synchronization
 import Testing
@@ -6,6 +5,7 @@ import Testing
 @testable import Service
 @testable import TestSupport
 
+/// Nobody waits for somebody else's read. The long reads here never end by themselves, so no test measures a time.
 @Suite(.serialized, .timeLimit(.minutes(2))) struct ReadSchedulerTests {
     private final class Visitor: WaitingClient {
         let number: UInt64

@@ -1,8 +1,7 @@
-/// Linearizability by its definition: tries every order that real time allows. Slow, short, and unlike the checkers it
-/// judges in everything but the question.
-
 import SimulationCheckers
 
+/// Linearizability by its definition: tries every order that real time allows. Slow, short, and unlike the checkers it
+/// judges in everything but the question.
 struct BruteForce {
     /// What one key holds.
     struct Object: Hashable {

@@ -1,9 +1,9 @@
+@testable import RaftCore
+
 /// The stored properties that the exploration's encoding was written for: each is encoded, fixed by
 /// `forgetElapsedTime`, empty between steps, or of no influence on later steps.
 ///
 /// The list is compared with what the types really hold, so that the encoding cannot miss a new property.
-@testable import RaftCore
-
 extension RaftCore {
     /// Properties that the encoding does not know of, and known ones that are gone; empty when the two agree.
     static func fieldsUnknownToExploration() -> [String] {

@@ -1,9 +1,8 @@
-/// The list checker against histories whose truth is known.
-
 import RaftCore
 import SimulationCheckers
 import Testing
 
+/// The list checker against histories whose truth is known.
 @Suite struct ListCheckerTests {
     @Test("histories that are linearizable by construction pass, with open appends among them")
     func validHistories() {

@@ -1,8 +1,7 @@
-/// The checks that use indexes and ages, against small histories made by hand.
-
 import SimulationCheckers
 import Testing
 
+/// The checks that use indexes and ages, against small histories made by hand.
 @Suite struct LogCheckerTests {
     /// Client 1 opens a session (index 1) and writes 5 to key 0 (index 2).
     private struct Story {

@@ -1,10 +1,9 @@
-/// The exhaustive check: small settings explored completely, the check's own parts, and whether it can fail at all.
-
 import RaftCore
 import Testing
 
 @testable import ModelChecker
 
+/// The exhaustive check: small settings explored completely, the check's own parts, and whether it can fail at all.
 @Suite struct ModelCheckerTests {
     private func explore(_ setting: ModelSetting) -> ExplorationReport {
         var explorer = Explorer(setting)

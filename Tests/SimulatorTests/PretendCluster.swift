@@ -1,10 +1,9 @@
-/// A cluster without consensus: one log in one place, three machines that follow it at their own pace, and a switch for
-/// each way of breaking the promises, so that it can be seen whether the workload and its judges notice.
-
 import Raft
 import SimulationCheckers
 import Simulator
 
+/// A cluster without consensus: one log in one place, three machines that follow it at their own pace, and a switch for
+/// each way of breaking the promises, so that it can be seen whether the workload and its judges notice.
 final class PretendCluster: WorkloadCluster, @unchecked Sendable {
     // Sendable: used by one test on one thread.
     enum Lie: CaseIterable {

@@ -1,9 +1,8 @@
-/// The linearizability search against histories whose truth is known.
-
 import RaftCore
 import SimulationCheckers
 import Testing
 
+/// The linearizability search against histories whose truth is known.
 @Suite struct RegisterCheckerTests {
     @Test("histories that are linearizable by construction pass, with open operations among them")
     func validHistories() {

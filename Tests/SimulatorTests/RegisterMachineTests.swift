@@ -1,10 +1,9 @@
-/// The register machine: exactly once, bounded sessions, snapshots, crashes.
-
 import Raft
 import SimulationCheckers
 import Simulator
 import Testing
 
+/// The register machine: exactly once, bounded sessions, snapshots, crashes.
 @Suite struct RegisterMachineTests {
     private final class Log {
         let machine: RegisterMachine

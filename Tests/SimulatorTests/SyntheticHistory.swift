@@ -1,8 +1,7 @@
-/// Histories made up by dice: some right by construction, some of which nobody knows.
-
 import RaftCore
 import SimulationCheckers
 
+/// Histories made up by dice: some right by construction, some of which nobody knows.
 struct SyntheticHistory {
     enum Content { case registers, lists, both }
     var random: SplitMix64

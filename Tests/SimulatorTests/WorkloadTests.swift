@@ -1,10 +1,9 @@
-/// The virtual clients and their judges, on a cluster that keeps its promises and on ones that break one each.
-
 import Raft
 import SimulationCheckers
 import Simulator
 import Testing
 
+/// The virtual clients and their judges, on a cluster that keeps its promises and on ones that break one each.
 @Suite struct WorkloadTests {
     private struct Run {
         var isFinished: Bool

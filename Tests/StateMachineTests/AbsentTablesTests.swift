@@ -1,8 +1,8 @@
-/// A node is read and written before its log has brought the tables beside the memories.
 import Testing
 
 @testable import StateMachine
 
+/// A node is read and written before its log has brought the tables beside the memories.
 @Suite struct AbsentTablesTests {
     private let key = LinkKey(sourceID: "a", targetID: "b", relation: "related_to")
 

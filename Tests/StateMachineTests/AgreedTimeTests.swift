@@ -1,8 +1,8 @@
-/// The time of the store: what a majority of clocks agrees on moves it, and no single clock does.
 import Testing
 
 @testable import StateMachine
 
+/// The time of the store: what a majority of clocks agrees on moves it, and no single clock does.
 @Suite struct AgreedTimeTests {
     private static let day: Int64 = 86_400
 

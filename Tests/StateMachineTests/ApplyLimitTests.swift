@@ -1,8 +1,8 @@
-/// Commands at and beyond what apply allows: refused before the first change, and never more memory than bounds say.
 import Testing
 
 @testable import StateMachine
 
+/// Commands at and beyond what apply allows: refused before the first change, and never more memory than bounds say.
 @Suite struct ApplyLimitTests {
     private static func store(level: UInt16 = FeatureLevel.max) throws -> TestStore {
         let test = try TestStore()

@@ -1,8 +1,8 @@
-/// Which times are read from questions and from memories, and which texts only look like times.
 import Testing
 
 @testable import StateMachine
 
+/// Which times are read from questions and from memories, and which texts only look like times.
 @Suite struct AskedTimeTests {
     /// A Wednesday.
     private static let today = CalendarDate(year: 2026, month: 3, day: 11).number

@@ -1,8 +1,8 @@
-/// Search and `compat` pass over rows by what is in memory of them, and answer as if they had scored them all.
 import Testing
 
 @testable import StateMachine
 
+/// Search and `compat` pass over rows by what is in memory of them, and answer as if they had scored them all.
 @Suite struct BestMatchesTests {
     private static let day: Int64 = 86_400
 

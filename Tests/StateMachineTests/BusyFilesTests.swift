@@ -1,10 +1,10 @@
-/// The files of the store beside readers, a full disk, and damage that nobody reads.
 import Foundation
 import Synchronization
 import Testing
 
 @testable import StateMachine
 
+/// The files of the store beside readers, a full disk, and damage that nobody reads.
 @Suite struct BusyFilesTests {
     private static let allowance: Int64 = 256 << 10
     private let test: TestStore

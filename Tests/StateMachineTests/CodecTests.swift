@@ -1,8 +1,8 @@
-/// The bytes of commands and outcomes.
 import Testing
 
 @testable import StateMachine
 
+/// The bytes of commands and outcomes.
 @Suite struct CodecTests {
     static let memory = Memory(
         id: "a", tier: .long, namespace: "n", title: "t", content: "c\u{1F600}", tags: ["x", ""], priority: -3,

@@ -1,9 +1,9 @@
-/// The compiler demands a case for every command, but not its decoder; these tests do.
 import Foundation
 import Testing
 
 @testable import StateMachine
 
+/// The compiler demands a case for every command, but not its decoder; these tests do.
 @Suite struct CommandListTests {
     @Test func `every file of a command has a decoder under a number of its own`() throws {
         let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent().path

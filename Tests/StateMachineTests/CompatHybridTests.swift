@@ -1,10 +1,10 @@
-/// The hybrid formula of `ranking=compat`, computed here a second time from its parts: what words give (`RecallTests` holds
-/// that to its formula), the cosine, the length of the content, the age and the tier.
 import Foundation
 import Testing
 
 @testable import StateMachine
 
+/// The hybrid formula of `ranking=compat`, computed here a second time from its parts: what words give (`RecallTests` holds
+/// that to its formula), the cosine, the length of the content, the age and the tier.
 @Suite struct CompatHybridTests {
     private static let model = VectorModel(tag: "test", dimension: 4)
     private static let day: Int64 = 86_400

@@ -1,9 +1,9 @@
-/// The cluster configuration as part of the replicated state: kept with its entry, never looked into.
 import Foundation
 import Testing
 
 @testable import StateMachine
 
+/// The cluster configuration as part of the replicated state: kept with its entry, never looked into.
 @Suite struct ConfigurationTests {
     private func entry(_ index: UInt64, _ bytes: [UInt8], term: UInt64 = 1) -> LogCommand {
         LogCommand(index: index, term: term, kind: .configuration(featureLevel: 1), command: bytes)

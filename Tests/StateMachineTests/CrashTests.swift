@@ -1,4 +1,3 @@
-/// Crashes and failures: catalogue bugs 51 to 54 and 57.
 import CSQLite
 import Foundation
 import Synchronization
@@ -6,6 +5,7 @@ import Testing
 
 @testable import StateMachine
 
+/// Crashes and failures: catalogue bugs 51 to 54 and 57.
 @Suite struct CrashTests {
     private static func database(_ test: TestStore) throws -> Database {
         let writer = try #require(test.store.writerForTests)

@@ -1,8 +1,8 @@
-/// The default ranking: words with their forms, meaning, neighbours, filters that act before anything is read.
 import Testing
 
 @testable import StateMachine
 
+/// The default ranking: words with their forms, meaning, neighbours, filters that act before anything is read.
 @Suite struct DefaultRecallTests {
     private static let model = VectorModel(tag: "test", dimension: 4)
 

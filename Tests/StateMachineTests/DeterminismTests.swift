@@ -1,8 +1,8 @@
-/// The same log gives the same bytes, however it is cut into batches.
 import Testing
 
 @testable import StateMachine
 
+/// The same log gives the same bytes, however it is cut into batches.
 @Suite struct DeterminismTests {
     /// A log in which commands meet: few titles, few ids, retries, conflicts, gaps of time that expire sessions.
     static func log(seed: UInt64, count: Int) -> [LogCommand] {

@@ -1,9 +1,9 @@
-/// Snapshots that arrive piece by piece: what is durable is gone on with, everything else is not believed.
 import Foundation
 import Testing
 
 @testable import StateMachine
 
+/// Snapshots that arrive piece by piece: what is durable is gone on with, everything else is not believed.
 @Suite struct IncomingSnapshotTests {
     private static let content = SnapshotContent(
         index: 90, term: 3, sizeBytes: 100, sha256: [UInt8](repeating: 0xAB, count: 32))

@@ -1,8 +1,8 @@
-/// The tables of feature level 5 outlast a restart, and stay bounded.
 import Testing
 
 @testable import StateMachine
 
+/// The tables of feature level 5 outlast a restart, and stay bounded.
 @Suite struct KeysLevelTests {
     private let test: TestStore
     private let key = AccessKey(

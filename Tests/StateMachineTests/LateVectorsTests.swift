@@ -1,9 +1,9 @@
-/// Memories whose vectors are not there yet: which a question is asked to bring, and what it may do with them.
 import Testing
 import VectorIndex
 
 @testable import StateMachine
 
+/// Memories whose vectors are not there yet: which a question is asked to bring, and what it may do with them.
 @Suite struct LateVectorsTests {
     private static func store() throws -> TestStore {
         var options = StoreOptions()

@@ -1,8 +1,8 @@
-/// A page at an offset goes on where the page before it ended, and is the same page as without that.
 import Testing
 
 @testable import StateMachine
 
+/// A page at an offset goes on where the page before it ended, and is the same page as without that.
 @Suite struct ListBookmarksTests {
     /// In the list, `m0` comes first and `m999` last. `m3` expires after ten seconds.
     private static func store() throws -> TestStore {

@@ -1,8 +1,8 @@
-/// The merge rules of store, update and delete.
 import Testing
 
 @testable import StateMachine
 
+/// The merge rules of store, update and delete.
 @Suite struct MemoryCommandTests {
     @Test func `a new memory gets its fields, and the log index as its version`() throws {
         let test = try TestStore()

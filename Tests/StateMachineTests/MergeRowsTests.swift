@@ -1,8 +1,8 @@
-/// What an import does with what is here: nothing goes without a trace, and what is said is true.
 import Testing
 
 @testable import StateMachine
 
+/// What an import does with what is here: nothing goes without a trace, and what is said is true.
 @Suite struct MergeRowsTests {
     private static func store() throws -> TestStore {
         let test = try TestStore()

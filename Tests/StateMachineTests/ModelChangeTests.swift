@@ -1,9 +1,9 @@
-/// Feature level 6 in the store: vectors of two models side by side, the switch, and what is left of earlier levels.
 import Foundation
 import Testing
 
 @testable import StateMachine
 
+/// Feature level 6 in the store: vectors of two models side by side, the switch, and what is left of earlier levels.
 @Suite struct ModelChangeTests {
     private static let old = VectorModel(tag: "old", dimension: 4)
     private static let new = VectorModel(tag: "new", dimension: 4)

@@ -1,8 +1,8 @@
-/// `é` typed as one character and as two: one name, as it was first typed.
 import Testing
 
 @testable import StateMachine
 
+/// `é` typed as one character and as two: one name, as it was first typed.
 @Suite struct NameKeyTests {
     private static let one = "caf\u{E9}"
     private static let two = "cafe\u{301}"

@@ -1,8 +1,8 @@
-/// The counts of namespaces come from memory when that is of the reader's moment, and from SQL when it is not.
 import Testing
 
 @testable import StateMachine
 
+/// The counts of namespaces come from memory when that is of the reader's moment, and from SQL when it is not.
 @Suite struct NamespaceCountTests {
     private static func counts(_ reader: StoreReader, below prefix: String?) throws(StoreError) -> [String: Int] {
         func add(_ node: NamespaceNode, to counts: inout [String: Int]) {

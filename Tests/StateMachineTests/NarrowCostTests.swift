@@ -1,8 +1,8 @@
-/// What a key of few memories costs does not grow with the memories of others.
 import Testing
 
 @testable import StateMachine
 
+/// What a key of few memories costs does not grow with the memories of others.
 @Suite struct NarrowCostTests {
     private static let othersCount = 2_000
 

@@ -1,10 +1,10 @@
-/// Transactions that stay open after their entries were answered: who sees them, what ends them, and what they survive.
 import Foundation
 import Synchronization
 import Testing
 
 @testable import StateMachine
 
+/// Transactions that stay open after their entries were answered: who sees them, what ends them, and what they survive.
 @Suite struct OpenTransactionTests {
     private let test: TestStore
 

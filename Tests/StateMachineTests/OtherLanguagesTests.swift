@@ -1,8 +1,8 @@
-/// Which questions are taken for another language than English, and what is left of their words.
 import Testing
 
 @testable import StateMachine
 
+/// Which questions are taken for another language than English, and what is left of their words.
 @Suite struct OtherLanguagesTests {
     @Test func `fillers go, and names stay as they stand`() {
         let telling = [

@@ -1,9 +1,9 @@
-/// Disks that change what they keep: a page of the database is compared with what was written whenever it is read.
 import Foundation
 import Testing
 
 @testable import StateMachine
 
+/// Disks that change what they keep: a page of the database is compared with what was written whenever it is read.
 @Suite struct PageSumsTests {
     private static let needle = "a needle that stands in one page only"
 

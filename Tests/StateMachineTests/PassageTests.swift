@@ -1,9 +1,9 @@
-/// Long memories: how they are cut, found by any passage, and quoted.
 import Foundation
 import Testing
 
 @testable import StateMachine
 
+/// Long memories: how they are cut, found by any passage, and quoted.
 @Suite struct PassageTests {
     private static let filler = "Nothing much was said here, and the meeting went on. "
     private static let long = String(repeating: filler, count: 60) + "The spare key lies under the blue flowerpot."

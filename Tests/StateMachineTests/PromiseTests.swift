@@ -1,12 +1,12 @@
-/// What somebody was promised, and which path might forget it: lives, conditions, policies, votes.
-///
-/// Each case is tried on a store of the level that keeps promises and on one of the level before, whose logs have to come
-/// to the same rows as ever.
 import JSON
 import Testing
 
 @testable import StateMachine
 
+/// What somebody was promised, and which path might forget it: lives, conditions, policies, votes.
+///
+/// Each case is tried on a store of the level that keeps promises and on one of the level before, whose logs have to come
+/// to the same rows as ever.
 @Suite struct PromiseTests {
     private static func store(level: UInt16 = FeatureLevel.max) throws -> TestStore {
         let test = try TestStore()

@@ -1,8 +1,8 @@
-/// What somebody was promised at one store, and what another one tells later: lives, decisions, votes, names.
 import Testing
 
 @testable import StateMachine
 
+/// What somebody was promised at one store, and what another one tells later: lives, decisions, votes, names.
 @Suite struct PushIntentTests {
     private static func store() throws -> TestStore {
         let test = try TestStore()

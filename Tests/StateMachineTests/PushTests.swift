@@ -1,9 +1,9 @@
-/// What another store pushes: the merge rules of v0.6.3, and where this store keeps what v0.6.3 would lose.
 import JSON
 import Testing
 
 @testable import StateMachine
 
+/// What another store pushes: the merge rules of v0.6.3, and where this store keeps what v0.6.3 would lose.
 @Suite struct PushTests {
     private static func store() throws -> TestStore {
         let test = try TestStore()

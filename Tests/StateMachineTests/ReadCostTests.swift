@@ -1,8 +1,8 @@
-/// Reads whose cost must not follow the size of the store. Cost is counted in SQLite's instructions, not in time.
 import Testing
 
 @testable import StateMachine
 
+/// Reads whose cost must not follow the size of the store. Cost is counted in SQLite's instructions, not in time.
 @Suite struct ReadCostTests {
     private static let rowCount = 3_000
 

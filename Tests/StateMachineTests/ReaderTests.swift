@@ -1,9 +1,9 @@
-/// Lookups, lists, similar titles, statistics, and the pool of connections.
 import Synchronization
 import Testing
 
 @testable import StateMachine
 
+/// Lookups, lists, similar titles, statistics, and the pool of connections.
 @Suite struct ReaderTests {
     private func lookup(_ test: TestStore, _ text: String) throws -> MemoryLookup {
         try test.read { reader throws(StoreError) in try reader.lookup(text) }

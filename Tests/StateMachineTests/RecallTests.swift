@@ -1,4 +1,5 @@
-/// Search and recall against an independent computation, and the rules around the score.
+// Search and recall against an independent computation, and the rules around the score.
+
 import Foundation
 import Testing
 

@@ -1,8 +1,8 @@
-/// The words of a question: their forms, which of them are asked for, and which rows they find.
 import Testing
 
 @testable import StateMachine
 
+/// The words of a question: their forms, which of them are asked for, and which rows they find.
 @Suite struct RecallWordsTests {
     static func ids(_ test: TestStore, _ query: RecallQuery) throws -> [String] {
         try test.read { reader throws(StoreError) in

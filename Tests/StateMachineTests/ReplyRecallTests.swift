@@ -1,8 +1,8 @@
-/// The reply to a matching question is found, though it is about nothing by itself; what merely follows is not.
 import Testing
 
 @testable import StateMachine
 
+/// The reply to a matching question is found, though it is about nothing by itself; what merely follows is not.
 @Suite struct ReplyRecallTests {
     private static func ids(
         _ turn: StoreCommand, then next: StoreCommand, narrow: (inout RecallQuery) -> Void = { _ in }

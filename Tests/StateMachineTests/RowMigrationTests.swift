@@ -1,8 +1,8 @@
-/// Stores that rose to feature level 3 with many rows: they are migrated step by step, and lack nothing meanwhile.
 import Testing
 
 @testable import StateMachine
 
+/// Stores that rose to feature level 3 with many rows: they are migrated step by step, and lack nothing meanwhile.
 @Suite struct RowMigrationTests {
     private static let rows = 1_100
 

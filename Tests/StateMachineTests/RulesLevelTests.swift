@@ -1,8 +1,8 @@
-/// The rules of feature level 4 begin with the entry that raises the level, and filters never hide an answer.
 import Testing
 
 @testable import StateMachine
 
+/// The rules of feature level 4 begin with the entry that raises the level, and filters never hide an answer.
 @Suite struct RulesLevelTests {
     private let test: TestStore
     init() throws { test = try TestStore() }

@@ -1,8 +1,8 @@
-/// Words inside texts without blanks, signs inside words, letters in other forms: each question finds its text first.
 import Testing
 
 @testable import StateMachine
 
+/// Words inside texts without blanks, signs inside words, letters in other forms: each question finds its text first.
 @Suite struct ScriptTests {
     private struct Case {
         var text: String

@@ -1,8 +1,8 @@
-/// Exactly once: idempotency keys.
 import Testing
 
 @testable import StateMachine
 
+/// Exactly once: idempotency keys.
 @Suite struct SessionTests {
     @Test func `a retry changes nothing and returns the first outcome, also after a restart`() throws {
         let test = try TestStore()

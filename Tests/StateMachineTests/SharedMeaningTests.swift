@@ -1,8 +1,8 @@
-/// What the nearest memories have in common counts for less in the default ranking.
 import Testing
 
 @testable import StateMachine
 
+/// What the nearest memories have in common counts for less in the default ranking.
 @Suite struct SharedMeaningTests {
     /// The first axis is what the chatter shares, and the second is the subject of the question.
     private static let question: [Float] = [0.8, 0.6, 0, 0]

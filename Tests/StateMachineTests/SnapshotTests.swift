@@ -1,9 +1,9 @@
-/// Snapshots: pinned while applies go on, installed whole or not at all.
 import Foundation
 import Testing
 
 @testable import StateMachine
 
+/// Snapshots: pinned while applies go on, installed whole or not at all.
 @Suite struct SnapshotTests {
     private static func filled(_ count: Int, prefix: String = "a") throws -> TestStore {
         let test = try TestStore()

@@ -1,8 +1,8 @@
-/// Rows whose times were stored as somebody wrote them: the entry that raises the level to 3 mends them.
 import Testing
 
 @testable import StateMachine
 
+/// Rows whose times were stored as somebody wrote them: the entry that raises the level to 3 mends them.
 @Suite struct StoredTimesTests {
     private static func raise(_ index: UInt64, to level: UInt16) -> LogCommand {
         LogCommand(index: index, term: 1, kind: .configuration(featureLevel: level), command: [UInt8(level)])

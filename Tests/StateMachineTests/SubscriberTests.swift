@@ -1,8 +1,8 @@
-/// What subscribers are told from feature level 3 on, and how far each has been told.
 import Testing
 
 @testable import StateMachine
 
+/// What subscribers are told from feature level 3 on, and how far each has been told.
 @Suite struct SubscriberTests {
     private static func store() throws -> TestStore {
         let test = try TestStore()

@@ -1,4 +1,5 @@
-/// What the tests of the store share: temporary directories, commands with defaults, dumps of replicated rows.
+// What the tests of the store share: temporary directories, commands with defaults, dumps of replicated rows.
+
 import CSQLite
 import Foundation
 import Testing

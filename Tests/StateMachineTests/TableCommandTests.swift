@@ -1,8 +1,8 @@
-/// The tables of feature level 2: when they come, what the API cannot ask for yet, and that commands are all or nothing.
 import Testing
 
 @testable import StateMachine
 
+/// The tables of feature level 2: when they come, what the API cannot ask for yet, and that commands are all or nothing.
 @Suite struct TableCommandTests {
     /// A store whose first entry raised the feature level.
     private static func store(level: UInt16 = FeatureLevel.max) throws -> TestStore {

@@ -1,9 +1,9 @@
-/// What a quiet store does after many deletions: the index and the file shrink, and nothing else changes.
 import Foundation
 import Testing
 
 @testable import StateMachine
 
+/// What a quiet store does after many deletions: the index and the file shrink, and nothing else changes.
 @Suite struct TidyTests {
     private let test: TestStore
     private static let (storedCount, keptCount) = (600, 30)

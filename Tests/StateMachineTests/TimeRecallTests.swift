@@ -1,8 +1,8 @@
-/// What a time in a question does to the ranking: it adds, and never takes away.
 import Testing
 
 @testable import StateMachine
 
+/// What a time in a question does to the ranking: it adds, and never takes away.
 @Suite struct TimeRecallTests {
     private static let day: Int64 = 86_400
 

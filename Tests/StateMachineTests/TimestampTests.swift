@@ -1,10 +1,10 @@
-/// RFC 3339 both ways.
 import CSQLite
 import Foundation
 import Testing
 
 @testable import StateMachine
 
+/// RFC 3339 both ways.
 @Suite struct TimestampTests {
     @Test(
         arguments: [

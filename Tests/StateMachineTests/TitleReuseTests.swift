@@ -1,8 +1,8 @@
-/// A peer's changes to a title that is used again, in every order in which they can arrive.
 import Testing
 
 @testable import StateMachine
 
+/// A peer's changes to a title that is used again, in every order in which they can arrive.
 @Suite struct TitleReuseTests {
     private enum Message {
         case row(Memory)

@@ -1,8 +1,8 @@
-/// Recall bookkeeping, rule by rule.
 import Testing
 
 @testable import StateMachine
 
+/// Recall bookkeeping, rule by rule.
 @Suite struct TouchTests {
     @Test func `touching assigns the expiry, also to an earlier one`() throws {
         let test = try TestStore()

@@ -1,11 +1,11 @@
-/// The file of vectors, the thread that writes it, and that what recall has in memory is what the database says, whatever
-/// the file held.
 import Foundation
 import Testing
 import VectorIndex
 
 @testable import StateMachine
 
+/// The file of vectors, the thread that writes it, and that what recall has in memory is what the database says, whatever
+/// the file held.
 @Suite struct VectorKeeperTests {
     private static let model = VectorModel(tag: "test", dimension: 20)
 

@@ -1,9 +1,9 @@
-/// One way to cut text into words, for what is stored and for what is asked.
 import Foundation
 import Testing
 
 @testable import StateMachine
 
+/// One way to cut text into words, for what is stored and for what is asked.
 @Suite struct WordCutterTests {
     private static func cut(_ text: String, _ purpose: WordCutter.Purpose = .text) -> String {
         var text = text

@@ -1,8 +1,8 @@
-/// What the words of a question are worth in a row, whichever way that row was found.
 import Testing
 
 @testable import StateMachine
 
+/// What the words of a question are worth in a row, whichever way that row was found.
 @Suite struct WordRankTests {
     @Test func `a text that is read has the rank that the index gives its row`() throws {
         let test = try DefaultRecallTests.store()

@@ -1,4 +1,3 @@
-/// What the first release wrote opens, answers and replays as it did there. `Fixtures/keep-release` made the data.
 import Foundation
 import JSON
 import RaftAdapter
@@ -7,6 +6,7 @@ import Testing
 
 @testable import Raft
 
+/// What the first release wrote opens, answers and replays as it did there. `Fixtures/keep-release` made the data.
 @Suite final class FirstReleaseTests {
     private let path: String
     private let answers: JSONValue

@@ -1,7 +1,7 @@
-/// The title workload on simulated stores that federate. `make mesh-sim` runs more seeds.
 import MeshSimulator
 import Testing
 
+/// The title workload on simulated stores that federate. `make mesh-sim` runs more seeds.
 @Suite struct MeshRunTests {
     /// The last two seeds import and then archive a memory whose deletion has not been sent yet.
     @Test(arguments: Array(UInt64(1)...20) + [329, 480])

@@ -1,8 +1,8 @@
-/// What people were promised, under clocks that are wrong by minutes to years.
 import StateMachine
 import StoreSimulation
 import Testing
 
+/// What people were promised, under clocks that are wrong by minutes to years.
 @Suite struct PromiseRunTests {
     @Test(arguments: 1...25 as ClosedRange<UInt64>)
     func `every promise is kept`(_ seed: UInt64) throws {

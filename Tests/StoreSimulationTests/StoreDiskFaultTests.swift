@@ -1,5 +1,3 @@
-/// Disks that fail without dying: errors at every operation, syncs that lose what they should have saved, and full disks,
-/// over the real SQLite store.
 import Raft
 import RaftAdapter
 import Simulator
@@ -7,6 +5,8 @@ import StateMachine
 import StoreSimulation
 import Testing
 
+/// Disks that fail without dying: errors at every operation, syncs that lose what they should have saved, and full disks,
+/// over the real SQLite store.
 @Suite struct StoreDiskFaultTests {
     /// Runs the script on a disk with one fault. An error must reach the caller, unless it met work that may fail.
     private static func run(_ history: StoreHistory, on disk: MemoryDisk) -> (script: StoreScript, failure: String?) {

@@ -1,5 +1,3 @@
-/// What a store must hold after each entry of a log, computed on a disk without faults, and a script of everything a node
-/// does to its store, to be cut short anywhere.
 import Raft
 import RaftAdapter
 import Simulator
@@ -7,6 +5,9 @@ import StateMachine
 import StoreSimulation
 import Testing
 
+/// What a store must hold after each entry of a log, computed on a disk without faults, and a script of everything a node
+/// does to its store, to be cut short anywhere.
+///
 /// A log and the state after each of its entries.
 struct StoreHistory {
     struct Mark: Hashable {

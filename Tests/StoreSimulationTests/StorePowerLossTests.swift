@@ -1,5 +1,3 @@
-/// Power cuts, kills and failures at every single operation of the disk, over the real SQLite store: catalogue bugs 51
-/// to 54, and the classes of rqlite #2759 and #2747.
 import Raft
 import RaftAdapter
 import Simulator
@@ -7,6 +5,8 @@ import StateMachine
 import StoreSimulation
 import Testing
 
+/// Power cuts, kills and failures at every single operation of the disk, over the real SQLite store: catalogue bugs 51
+/// to 54, and the classes of rqlite #2759 and #2747.
 @Suite struct StorePowerLossTests {
     enum End: String, CaseIterable {
         case lost, torn, kept, kill

@@ -1,8 +1,8 @@
-/// Whole clusters over the real SQLite store on simulated disks.
 import Raft
 import StoreSimulation
 import Testing
 
+/// Whole clusters over the real SQLite store on simulated disks.
 @Suite struct StoreRunTests {
     @Test(arguments: 1...6 as ClosedRange<UInt64>)
     func `bugs 51 to 54: after crashes, power cuts and disk errors every store is sound and equal`(

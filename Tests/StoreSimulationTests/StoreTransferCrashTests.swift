@@ -1,5 +1,3 @@
-/// A snapshot on its way into the real store, with the power cut at every disk operation of the transfer and the install:
-/// the next process goes on with what is durable, and ends with the whole state.
 import Raft
 import RaftAdapter
 import Simulator
@@ -7,6 +5,8 @@ import StateMachine
 import StoreSimulation
 import Testing
 
+/// A snapshot on its way into the real store, with the power cut at every disk operation of the transfer and the install:
+/// the next process goes on with what is durable, and ends with the whole state.
 @Suite struct StoreTransferCrashTests {
     private static let pieceBytes = 12 << 10
 

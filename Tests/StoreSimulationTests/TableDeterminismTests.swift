@@ -1,4 +1,3 @@
-/// Fifty thousand commands of every type give the same store, whatever happens on the way to it.
 import Raft
 import RaftAdapter
 import Simulator
@@ -6,6 +5,7 @@ import StateMachine
 import StoreSimulation
 import Testing
 
+/// Fifty thousand commands of every type give the same store, whatever happens on the way to it.
 @Suite struct TableDeterminismTests {
     private static let count = 50_000
 

@@ -1,9 +1,9 @@
-/// The files that people save, and what they are told when one is not right.
 import TestCertificates
 import Testing
 
 @testable import TLS
 
+/// The files that people save, and what they are told when one is not right.
 @Suite("TLS files")
 struct FilesTests {
     private static let digits = String(repeating: "0123456789abcdef", count: 4)

@@ -1,4 +1,3 @@
-/// Whom a client believes, and whom a server lets in.
 import NIOCore
 import NIOEmbedded
 import TestCertificates
@@ -6,6 +5,7 @@ import Testing
 
 @testable import TLS
 
+/// Whom a client believes, and whom a server lets in.
 @Suite("TLS identity")
 struct IdentityTests {
     private enum Outcome: Equatable {

@@ -1,10 +1,10 @@
-/// curl, OpenSSL's own programs and Python on the other side, in both directions.
 import NIOCore
 import TestCertificates
 import Testing
 
 @testable import TLS
 
+/// curl, OpenSSL's own programs and Python on the other side, in both directions.
 @Suite("TLS with others")
 struct InteroperationTests {
     private static let body = String(repeating: "0123456789", count: 100_000)

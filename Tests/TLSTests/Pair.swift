@@ -1,4 +1,5 @@
-/// A client and a server without sockets: the test carries the bytes, as many at a time as it likes, and may change them.
+// A client and a server without sockets: the test carries the bytes, as many at a time as it likes, and may change them.
+
 import COpenSSL
 import NIOCore
 import NIOEmbedded

@@ -1,4 +1,3 @@
-/// Certificates of a cluster's own authority: which files a node takes, at its start and later, and whom they let in.
 import COpenSSL
 import Foundation
 import NIOCore
@@ -7,6 +6,7 @@ import Testing
 
 @testable import TLS
 
+/// Certificates of a cluster's own authority: which files a node takes, at its start and later, and whom they let in.
 @Suite struct RenewalTests {
     private static let now = Int64(Date().timeIntervalSince1970)
     private static let valid = (now - 1_000)...(now + 100_000)

@@ -1,4 +1,3 @@
-/// What only real sockets show: resets, pauses, peers that hang up or fall silent.
 import NIOCore
 import NIOPosix
 import TestCertificates
@@ -6,6 +5,7 @@ import Testing
 
 @testable import TLS
 
+/// What only real sockets show: resets, pauses, peers that hang up or fall silent.
 @Suite("TLS over sockets")
 struct SocketTests {
     @Test("a client that writes and closes without reading loses nothing, two hundred times")

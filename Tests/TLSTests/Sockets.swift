@@ -1,4 +1,5 @@
-/// Our own two ends over real sockets, for programs of others to speak to.
+// Our own two ends over real sockets, for programs of others to speak to.
+
 import NIOCore
 import NIOPosix
 import TestCertificates

@@ -1,4 +1,3 @@
-/// The handler between two channels in memory: what arrives, in which order, and who is told of an end.
 import NIOCore
 import NIOEmbedded
 import TestCertificates
@@ -6,6 +5,7 @@ import Testing
 
 @testable import TLS
 
+/// The handler between two channels in memory: what arrives, in which order, and who is told of an end.
 @Suite("TLS handler")
 struct TLSHandlerTests {
     private static let longText = String((0..<300_000).map { Character(Unicode.Scalar(UInt8(97 + $0 % 23))) })

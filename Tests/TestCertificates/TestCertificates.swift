@@ -1,6 +1,6 @@
-/// Certificates of every kind a test needs, made by `openssl` when they are first asked for, in a directory of their own.
 import Foundation
 
+/// Certificates of every kind a test needs, made by `openssl` when they are first asked for, in a directory of their own.
 public struct TestCertificates: Sendable {
     public struct Pair: Sendable {
         public var certificate: String

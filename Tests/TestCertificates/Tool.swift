@@ -1,4 +1,5 @@
-/// Programs of other people, run with a deadline: what they think of us is what counts.
+// Programs of other people, run with a deadline: what they think of us is what counts.
+
 import Foundation
 
 public struct ToolProblem: Error, CustomStringConvertible {

@@ -1,6 +1,7 @@
-/// Three whole nodes in this process, on loopback, that embed by a rule instead of a model.
-///
-/// Every node ends before the test does. The nodes need no file that a fresh checkout lacks.
+// Three whole nodes in this process, on loopback, that embed by a rule instead of a model.
+//
+// Every node ends before the test does. The nodes need no file that a fresh checkout lacks.
+
 import Client
 import ClusterTools
 import Foundation

@@ -1,5 +1,3 @@
-/// A store behind the real door, for tests of keys. JSON is written with single quotes, and the key of the agent `a` is
-/// the secret `mneme_a`.
 import JSON
 import Testing
 
@@ -7,6 +5,8 @@ import Testing
 @testable import HTTPServer
 @testable import Operations
 
+/// A store behind the real door, for tests of keys. JSON is written with single quotes, and the key of the agent `a` is
+/// the secret `mneme_a`.
 struct KeyedNode {
     static let keys = "/cluster/v1/keys"
 

@@ -1,4 +1,5 @@
-/// A listener on a free port, and a client that decides itself when it reads.
+// A listener on a free port, and a client that decides itself when it reads.
+
 import NIOCore
 import NIOPosix
 import Synchronization

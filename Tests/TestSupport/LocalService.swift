@@ -1,7 +1,3 @@
-/// A service without a cluster: commands are applied at once to a real store in a temporary directory, so that contract
-/// tests see real answers.
-///
-/// A test can inject faults, but the service never makes up an answer for the store.
 import Foundation
 import JSON
 import StateMachine
@@ -13,6 +9,10 @@ import Testing
 @testable import Operations
 @testable import Service
 
+/// A service without a cluster: commands are applied at once to a real store in a temporary directory, so that contract
+/// tests see real answers.
+///
+/// A test can inject faults, but the service never makes up an answer for the store.
 final class LocalService: MemoryService {
     private struct State {
         var index: UInt64 = 0

@@ -1,6 +1,7 @@
-/// A client of bytes: writes what it is told, reads answers until it has enough or the peer closes.
-///
-/// Each exchange has its own socket, with a deadline on every read and write. Malformed input is sent as it is.
+// A client of bytes: writes what it is told, reads answers until it has enough or the peer closes.
+//
+// Each exchange has its own socket, with a deadline on every read and write. Malformed input is sent as it is.
+
 import Foundation
 
 #if canImport(Glibc)

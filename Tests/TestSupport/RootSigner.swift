@@ -1,8 +1,8 @@
-/// Signs as the agent `root` of a `KeyedNode`.
 import JSON
 import Operations
 import Testing
 
+/// Signs as the agent `root` of a `KeyedNode`.
 enum RootSigner {
     private static let secret = [UInt8](repeating: 7, count: 32)
 

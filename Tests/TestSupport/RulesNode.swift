@@ -1,6 +1,3 @@
-/// The node that the tests of the rules ask: a fresh store, whose touches are applied before a recall returns.
-///
-/// With `MNEME_RULES_PORT` it is the node on that loopback port instead, to see what another build does in one test.
 import Client
 import Foundation
 import HTTPServer
@@ -9,6 +6,9 @@ import JSON
 import StateMachine
 import Testing
 
+/// The node that the tests of the rules ask: a fresh store, whose touches are applied before a recall returns.
+///
+/// With `MNEME_RULES_PORT` it is the node on that loopback port instead, to see what another build does in one test.
 final class RulesNode {
     typealias Reply = RulesStory.Reply
 

@@ -1,10 +1,10 @@
-/// A node made of a closure, on a real socket: what clients are tested against when the answer must be exact.
-///
-/// It gives only the answers that the test scripted.
 import Client
 import Foundation
 import Synchronization
 
+/// A node made of a closure, on a real socket: what clients are tested against when the answer must be exact.
+///
+/// It gives only the answers that the test scripted.
 final class ScriptedNode: Sendable {
     struct Request: Sendable {
         var method: String

@@ -1,7 +1,8 @@
-/// What the webhook tests share: a receiver that answers as it is told, a clock that stands, and a bell for waiting on
-/// events.
-///
-/// Every wait is for an event and has a deadline.
+// What the webhook tests share: a receiver that answers as it is told, a clock that stands, and a bell for waiting on
+// events.
+//
+// Every wait is for an event and has a deadline.
+
 import Logging
 import NIOCore
 import Raft

@@ -1,9 +1,9 @@
-/// That every CPU makes the same graph and gives the same scores.
 import CVectorKernels
 import Testing
 
 @testable import VectorIndex
 
+/// That every CPU makes the same graph and gives the same scores.
 @Suite struct DeterminismTests {
     @Test func `all kernels give the same sums, in every dimension`() {
         var chance = Chance(9)

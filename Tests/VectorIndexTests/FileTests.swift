@@ -1,10 +1,10 @@
-/// That a file gives back the index it was made of, and that a damaged one is refused.
 import CChecksum
 import Foundation
 import Testing
 
 @testable import VectorIndex
 
+/// That a file gives back the index it was made of, and that a damaged one is refused.
 @Suite struct FileTests {
     static let vectors = TestVectors.clustered(1_200, dimension: 48, seed: 8)
 

@@ -1,10 +1,10 @@
-/// Threads, rebuilds, hostile arguments.
 import Foundation
 import Synchronization
 import Testing
 
 @testable import VectorIndex
 
+/// Threads, rebuilds, hostile arguments.
 @Suite struct LifeTests {
     static let vectors = TestVectors.clustered(2_900, dimension: 32, seed: 12)
 

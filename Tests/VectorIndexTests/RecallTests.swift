@@ -1,8 +1,8 @@
-/// That the near ones are found: by walk, by scan, through filters, around removed ones.
 import Testing
 
 @testable import VectorIndex
 
+/// That the near ones are found: by walk, by scan, through filters, around removed ones.
 @Suite struct RecallTests {
     static let dimension = 64
     static let vectors = TestVectors.clustered(5_000, dimension: dimension)

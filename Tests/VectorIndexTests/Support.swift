@@ -1,4 +1,5 @@
-/// What the tests of the vector index share: vectors in clusters, exact answers, a directory that goes away.
+// What the tests of the vector index share: vectors in clusters, exact answers, a directory that goes away.
+
 import Foundation
 import Testing
 

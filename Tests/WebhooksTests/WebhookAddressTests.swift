@@ -1,5 +1,3 @@
-/// Where a webhook may go, which port and which server name it means, and the addresses that reach private machines by
-/// another spelling.
 import JSON
 import Testing
 
@@ -7,6 +5,8 @@ import Testing
 @testable import TestSupport
 @testable import Webhooks
 
+/// Where a webhook may go, which port and which server name it means, and the addresses that reach private machines by
+/// another spelling.
 @Suite struct WebhookAddressTests {
     @Test("a name that stands for a private machine is not connected to, nor is loopback under another name")
     func refusals() throws {

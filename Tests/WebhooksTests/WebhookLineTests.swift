@@ -1,9 +1,9 @@
-/// What one subscriber is told and when: pauses, refusals, an event that is at fault itself, and what is lost.
 import StateMachine
 import Testing
 
 @testable import Webhooks
 
+/// What one subscriber is told and when: pauses, refusals, an event that is at fault itself, and what is lost.
 @Suite struct WebhookLineTests {
     private static let second: UInt64 = 1_000_000_000
 

@@ -1,9 +1,9 @@
-/// Which subscription has its turn, and how far the stream of changes is read for each.
 import StateMachine
 import Testing
 
 @testable import Webhooks
 
+/// Which subscription has its turn, and how far the stream of changes is read for each.
 @Suite struct WebhookQueueTests {
     private static let second: UInt64 = 1_000_000_000
 

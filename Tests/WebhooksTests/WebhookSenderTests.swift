@@ -1,4 +1,3 @@
-/// One attempt over a socket: answers, silence, names that do not resolve, and the deadline of it all.
 import Dispatch
 import NIOCore
 import NIOHTTP1
@@ -12,6 +11,7 @@ import Testing
 @testable import TestSupport
 @testable import Webhooks
 
+/// One attempt over a socket: answers, silence, names that do not resolve, and the deadline of it all.
 @Suite struct WebhookSenderTests {
     private static let message = WebhookMessage(.example(), secretHash: [], nowNanoseconds: TestClock.start)
 

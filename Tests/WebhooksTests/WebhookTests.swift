@@ -1,4 +1,3 @@
-/// Deliveries: what is sent and signed, when it is tried again, who waits for whom, and what the log is told.
 import JSON
 import StateMachine
 import Testing
@@ -7,6 +6,7 @@ import Testing
 @testable import TestSupport
 @testable import Webhooks
 
+/// Deliveries: what is sent and signed, when it is tried again, who waits for whom, and what the log is told.
 @Suite struct WebhookTests {
     private static let hook = "https://example.com/hook"
     private static let other = "https://example.org/hook"

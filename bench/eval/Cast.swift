@@ -1,6 +1,6 @@
-/// Who the memories are about: people who talk to an agent, and projects whose agents keep notes.
-///
-/// Each is drawn with a unique name, a namespace and a manner of speech.
+// Who the memories are about: people who talk to an agent, and projects whose agents keep notes.
+//
+// Each is drawn with a unique name, a namespace and a manner of speech.
 
 /// How a namespace's memories speak and how questions to it are put.
 struct Manner: Sendable {

@@ -1,6 +1,6 @@
-/// Memories that differ in one detail only, and memories that are found by one exact token.
-///
-/// A question must never ask for a detail that two siblings share.
+// Memories that differ in one detail only, and memories that are found by one exact token.
+//
+// A question must never ask for a detail that two siblings share.
 
 /// Siblings share every slot but the varying ones; a question names what is one sibling's own and asks for its answer.
 struct Cluster: Sendable {

@@ -1,6 +1,6 @@
-/// Answers that lie in two to four memories.
-///
-/// The fixed slots ensure that no memory outside a collection also answers its question.
+// Answers that lie in two to four memories.
+//
+// The fixed slots ensure that no memory outside a collection also answers its question.
 
 struct Collection: Sendable {
     var titles: [String]

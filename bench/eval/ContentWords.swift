@@ -2,7 +2,6 @@
 ///
 /// These stop words and this light stemming are for the label check. A ranking that is being measured must not use
 /// them.
-
 enum ContentWords {
     static let stopWords = Set(
         Words.list(

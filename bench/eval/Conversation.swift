@@ -3,7 +3,6 @@
 /// It is hard as real talk is: dozens of turns share a topic and a name and one of them answers, often without the
 /// question's words, or with a pronoun for its subject. The stories are fixed; a seed decides who tells which, when,
 /// and what is said between them.
-
 struct Conversation {
     /// How the speaker and the date are written down; those who store conversations differ in that.
     enum Layout: CaseIterable {

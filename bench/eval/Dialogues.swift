@@ -1,7 +1,7 @@
-/// Two turns of a conversation: a question in it, and an answer that means nothing alone.
-///
-/// The answer must share no content word with the question that is asked about it much later, or the label check
-/// discards that question.
+// Two turns of a conversation: a question in it, and an answer that means nothing alone.
+//
+// The answer must share no content word with the question that is asked about it much later, or the label check
+// discards that question.
 
 struct Dialogue: Sendable {
     var asking: String

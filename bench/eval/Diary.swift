@@ -1,7 +1,6 @@
 /// A diary in which the same things happen again and again, and questions that only the time tells apart.
 ///
 /// A node reads "yesterday" against its own clock, so the diary ends today and is another one every day.
-
 struct Diary {
     private struct Habit {
         /// `{when}` is empty, or says that it was the day before.

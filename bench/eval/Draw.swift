@@ -1,8 +1,8 @@
-/// Chance that repeats itself: the same seed gives the same numbers on every system and with every compiler.
-///
-/// All draws are implemented here, because the standard library may change how it maps bits to ranges. This code also
-/// decides which words of a table may be drawn. It must not use system randomness or depend on the order of hash
-/// tables.
+// Chance that repeats itself: the same seed gives the same numbers on every system and with every compiler.
+//
+// All draws are implemented here, because the standard library may change how it maps bits to ranges. This code also
+// decides which words of a table may be drawn. It must not use system randomness or depend on the order of hash
+// tables.
 
 /// SplitMix64: small, fast, and good enough to shuffle words.
 struct SeededRandom: Sendable {

@@ -1,11 +1,11 @@
-/// The steps of an evaluation, one after the other.
-///
-/// A mode must not be measured after another one has changed the store.
 import Client
 import ClusterTools
 import Foundation
 import JSON
 
+/// The steps of an evaluation, one after the other.
+///
+/// A mode must not be measured after another one has changed the store.
 extension EvalCommand {
     struct MadeSet: Sendable {
         var set: LabelledSet

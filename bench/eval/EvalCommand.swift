@@ -1,6 +1,3 @@
-/// `mneme-eval`: makes a labelled set, asks a node its questions, says how well it remembered.
-///
-/// It stops any node that it started.
 import ArgumentParser
 import Client
 import ClusterTools
@@ -8,6 +5,9 @@ import Foundation
 import JSON
 import Posix
 
+/// `mneme-eval`: makes a labelled set, asks a node its questions, says how well it remembered.
+///
+/// It stops any node that it started.
 @main
 struct EvalCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

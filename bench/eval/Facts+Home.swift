@@ -1,7 +1,6 @@
 /// Facts about home, health and belongings.
 ///
 /// Never choose a word because a ranking favours it.
-
 extension Facts {
     static let home: [FactKind] = [
         FactKind(

@@ -1,7 +1,6 @@
 /// Facts about work, habits, preferences and plans of a person.
 ///
 /// Never choose a word because a ranking favours it.
-
 extension Facts {
     static let routine: [FactKind] = [
         FactKind(

@@ -1,7 +1,6 @@
 /// Facts about other people, journeys, tastes and events.
 ///
 /// Never choose a word because a ranking favours it.
-
 extension Facts {
     static let social: [FactKind] = [
         FactKind(

@@ -1,7 +1,6 @@
 /// Facts about systems and decisions, as agents of software teams keep them.
 ///
 /// Never choose a word because a ranking favours it.
-
 extension Facts {
     /// `{place}` is the service, with its project's name or without.
     static let engineering: [FactKind] = [

@@ -1,6 +1,6 @@
-/// The shape of a fact: how it is said and how it is asked for.
-///
-/// A question must not name its answer, so keep answer slots out of the questions in the fact tables.
+// The shape of a fact: how it is said and how it is asked for.
+//
+// A question must not name its answer, so keep answer slots out of the questions in the fact tables.
 
 /// One kind of fact. A person or project has at most one fact of a kind, so that a question has one answer.
 struct FactKind: Sendable {

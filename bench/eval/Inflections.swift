@@ -1,6 +1,6 @@
-/// Words in one form in the memory and in another in the question.
-///
-/// The question must never repeat the form that the memory uses.
+// Words in one form in the memory and in another in the question.
+//
+// The question must never repeat the form that the memory uses.
 
 /// A verb and how a memory continues after it.
 struct Inflection: Sendable {

@@ -1,7 +1,6 @@
 /// Judges whether a question and its labels fit, on the finished texts.
 ///
 /// There is one rule for each kind of question, and some for all kinds. None may look at a ranking's results.
-
 struct LabelCheck {
     let memories: [Int: EvalMemory]
     /// For every wanted identifier, the namespaces whose memories have it.

@@ -1,6 +1,7 @@
-/// What a labelled set is: memories, questions, and which memories answer which question.
-///
-/// A set has a canonical byte form, over which its hash is computed.
+// What a labelled set is: memories, questions, and which memories answer which question.
+//
+// A set has a canonical byte form, over which its hash is computed.
+
 import JSON
 
 /// What makes a question hard; each kind is reported on its own.

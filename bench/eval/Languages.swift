@@ -3,7 +3,6 @@
 /// The texts were written and labelled by a language model. A question is a sentence of its own and shares some words
 /// with its answer; the other memories of the language are its rivals. No text may contain an English word that an
 /// English question could ask for.
-
 struct LanguageTexts: Sendable {
     /// ISO 639.
     var code: String

@@ -1,6 +1,7 @@
-/// How well a mode found the evidence, and how fast.
-///
-/// Averages must never be taken over different sets of questions.
+// How well a mode found the evidence, and how fast.
+//
+// Averages must never be taken over different sets of questions.
+
 import JSON
 
 /// Averages over some questions.

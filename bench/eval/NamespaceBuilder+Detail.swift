@@ -1,7 +1,6 @@
 /// Questions where a detail decides: which sibling, which token, which time, which of several memories.
 ///
 /// Siblings must differ in the detail that is asked for.
-
 extension NamespaceBuilder {
     mutating func plantClusters() {
         let table = member.isProject ? Clusters.technical : Clusters.personal

@@ -1,7 +1,6 @@
 /// Facts and the questions that ask for them plainly, wordily or with typing errors; and all the talk around them.
 ///
 /// Each kind of fact is stated at most once for a person.
-
 extension NamespaceBuilder {
     mutating func plantFacts() {
         let kinds = member.isProject ? Facts.engineering : Facts.everyday

@@ -1,7 +1,6 @@
 /// Questions that say it in other words: synonyms, other forms of a word, and the turn after.
 ///
 /// A pair is dropped if its words overlap where they should differ.
-
 extension NamespaceBuilder {
     mutating func plantParaphrases() {
         let technical: [SynonymCategory] = [.software, .failure, .person, .place, .occasion]

@@ -1,6 +1,6 @@
-/// Collects what one person or project says, and the questions about it.
-///
-/// Drafts are grouped into turns that belong together. They get times and ids later, when all drafts are known.
+// Collects what one person or project says, and the questions about it.
+//
+// Drafts are grouped into turns that belong together. They get times and ids later, when all drafts are known.
 
 /// A memory before it has a time and an id.
 struct Draft: Sendable {

@@ -1,6 +1,6 @@
-/// Sentence frames for paraphrased questions: the memory and the question share no content word.
-///
-/// The label check discards a question that repeats a word, so a table full of such frames would yield no questions.
+// Sentence frames for paraphrased questions: the memory and the question share no content word.
+//
+// The label check discards a question that repeats a word, so a table full of such frames would yield no questions.
 
 /// `{w}` is the word of the memory, `{o}` the other expression in the question.
 struct ParaphraseFrame: Sendable {

@@ -1,6 +1,7 @@
-/// The node under test, as the evaluation uses it: importing the set and asking questions.
-///
-/// Each question is timed and sends only the fields that its mode asks for. An error never counts as an empty answer.
+// The node under test, as the evaluation uses it: importing the set and asking questions.
+//
+// Each question is timed and sends only the fields that its mode asks for. An error never counts as an empty answer.
+
 import Client
 import JSON
 

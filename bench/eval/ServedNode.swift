@@ -1,11 +1,11 @@
-/// A node of our own for one evaluation, in a directory of its own.
-///
-/// Afterwards the node is stopped and its files are removed.
 import Client
 import ClusterTools
 import Foundation
 import Posix
 
+/// A node of our own for one evaluation, in a directory of its own.
+///
+/// Afterwards the node is stopped and its files are removed.
 struct ServedNode: Sendable {
     let endpoint: Endpoint
     private let child: ChildProcess

@@ -1,7 +1,6 @@
 /// Makes the labelled set: a cast, what its members say over months, and questions with known answers.
 ///
 /// The result depends only on the seed, the split, the sizes and the end date.
-
 struct SetGenerator {
     struct Sizes: Sendable {
         var memoriesMin = 8000

@@ -2,7 +2,6 @@
 ///
 /// Slots are filled from word tables or with made-up numbers, codes and dates. Values must vary widely and must not
 /// exist outside this set: telephone numbers, for example, belong to no real range.
-
 enum SlotValues {
     private static let tables: [String: [String]] = [
         "relative": Words.relatives, "role": Words.roles, "profession": Words.professions, "city": Words.cities,

@@ -1,7 +1,6 @@
 /// Memories that nobody asks about: greetings, opinions, half-made plans, and talk about the same things as the facts.
 ///
 /// None of them may answer a question, so they are all wishes, questions, hearsay or noise.
-
 enum SmallTalk {
     static let personal = [
         "Good morning! First a {drink}, then the list for today.", "Thanks, that was helpful. Talk to you tomorrow.",

@@ -1,7 +1,7 @@
-/// Pairs of a word and another expression for the same thing, by what can be done with it.
-///
-/// They are used for paraphrased questions. The two expressions must share no word, and a careful reader must take them
-/// for the same thing in the sentence frames that use them.
+// Pairs of a word and another expression for the same thing, by what can be done with it.
+//
+// They are used for paraphrased questions. The two expressions must share no word, and a careful reader must take them
+// for the same thing in the sentence frames that use them.
 
 /// The memory says `plain`, the question says `other`.
 struct Synonym: Sendable {

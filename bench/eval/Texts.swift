@@ -1,6 +1,7 @@
-/// The files in `texts/`, which hold prose that would be unreadable as Swift literals.
-///
-/// Each file explains its own lines at its top. All share one frame: `//` comments, and sections that begin with `#`.
+// The files in `texts/`, which hold prose that would be unreadable as Swift literals.
+//
+// Each file explains its own lines at its top. All share one frame: `//` comments, and sections that begin with `#`.
+
 import Foundation
 
 struct TextSection: Sendable {

@@ -1,6 +1,6 @@
-/// Facts that change: before and after an event, at first and now, in one month and in another.
-///
-/// A statement must not name the event; only time connects the two.
+// Facts that change: before and after an event, at first and now, in one month and in another.
+//
+// A statement must not name the event; only time connects the two.
 
 /// Something that is said again and again with another value.
 struct ChangingTopic: Sendable {

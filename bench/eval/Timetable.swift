@@ -1,8 +1,8 @@
+import JSON
+
 /// Turns groups of drafts into conversations with times, titles, tags and ids.
 ///
 /// Drafts that were placed in order keep that order.
-import JSON
-
 struct Timetable {
     /// The last day of the story, as days since 1970.
     let endDay: Int

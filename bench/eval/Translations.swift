@@ -2,7 +2,6 @@
 ///
 /// Five distractors have the words of each question and the answer has few or none, so meaning has to find it. Each
 /// question is asked of its own language, and across two: in English of the others, and in the others of English.
-
 struct Translation {
     private struct Item {
         var memory: String

@@ -1,7 +1,6 @@
 /// Slips of the keyboard and of the ear.
 ///
 /// Words of fewer than four letters are never misspelt, and a misspelling always differs from its word.
-
 enum Typos {
     private static let keyboard = ["qwertyuiop", "asdfghjkl", "zxcvbnm"]
     /// Ways a word is written by ear.

@@ -1,7 +1,7 @@
 /// Who a sentence speaks about, and templates that agree with it.
 ///
 /// It handles pronouns and verb agreement, and fills `{slots}`. No brace may remain in a finished text.
-
+///
 /// How one person appears in sentences.
 struct Voice: Sendable, Equatable {
     enum Number: Sendable {

@@ -2,7 +2,6 @@
 ///
 /// The names come from many languages and are not meant to be those of real people. A first name decides the pronoun,
 /// so it may appear in only one list.
-
 extension Words {
     static let namesShe = list(
         """

@@ -1,7 +1,6 @@
 /// The vocabulary of software teams.
 ///
 /// The names of projects and services are invented. Nothing here may describe a real company's systems.
-
 extension Words {
     static let projects = list(
         """

@@ -1,7 +1,6 @@
 /// Places, organisations and the things of a household.
 ///
 /// Everyday facts are filled with these nouns. A word must not imply a fact by itself.
-
 extension Words {
     static let cities = list(
         """

@@ -1,7 +1,7 @@
 /// Hostile input by the million, the same for the same seed.
 ///
 /// An input depends only on the seed and its number, so that a failing one can be reproduced alone.
-
+///
 /// Makes inputs and judges what became of them.
 public protocol Fuzzer {
     /// - Returns: what went wrong, in words; nil when all is well. A crash needs no words.

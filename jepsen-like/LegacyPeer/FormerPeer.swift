@@ -1,7 +1,8 @@
-/// A node of ai-memory v0.6.3 as its peers and clients see it, written from the description of its protocol alone.
-///
-/// It is used to judge the product, so it must share no code with it. Nor may it be better than the original: what
-/// v0.6.3 loses, it loses too.
+// A node of ai-memory v0.6.3 as its peers and clients see it, written from the description of its protocol alone.
+//
+// It is used to judge the product, so it must share no code with it. Nor may it be better than the original: what
+// v0.6.3 loses, it loses too.
+
 import JSON
 import Synchronization
 

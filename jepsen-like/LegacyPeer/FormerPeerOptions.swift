@@ -1,7 +1,6 @@
 /// How a node is started.
 ///
 /// The defaults are those of v0.6.3, and nothing is checked that the original does not check.
-
 public struct FormerPeerOptions: Sendable {
     public var host = "127.0.0.1"
     /// 0 takes a free one.

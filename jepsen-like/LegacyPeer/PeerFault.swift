@@ -1,8 +1,9 @@
+import JSON
+
 /// What can go wrong with a node's peers, on demand.
 ///
 /// These faults are injected by tests; they are not part of the behaviour of v0.6.3.
-import JSON
-
+///
 /// Applies to `/api/v1/sync/…`, that is to what other nodes ask; clients are served as ever.
 public struct PeerFault: Hashable, Sendable {
     public enum Kind: Hashable, Sendable {

@@ -1,4 +1,5 @@
-/// The stores of a simulated mesh: Mneme's real store behind its real API, and the model of v0.6.3.
+// The stores of a simulated mesh: Mneme's real store behind its real API, and the model of v0.6.3.
+
 import API
 import Fuzzers
 import HTTPServer

@@ -1,9 +1,9 @@
+import RaftCore
+
 /// Consensus values as words, under any renaming of the nodes: what the exhaustive check tells states apart by.
 ///
 /// Two values have the same encoding exactly when they are equal. It must include everything that the next step could
 /// depend on, and hide the order of any list that is really a set.
-import RaftCore
-
 public struct ExplorationEncoder {
     public private(set) var words: [UInt64] = []
     /// `names[id]` is what node `id` is called; beyond the end every id keeps its name.

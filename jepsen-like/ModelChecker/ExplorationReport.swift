@@ -1,4 +1,4 @@
-/// What an exploration found, and the proof that it went anywhere at all.
+// What an exploration found, and the proof that it went anywhere at all.
 
 import RaftCore
 

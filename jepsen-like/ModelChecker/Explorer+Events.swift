@@ -1,7 +1,6 @@
-/// Which events are possible in a state, and what each of them makes of it.
-
 import RaftCore
 
+/// Which events are possible in a state, and what each of them makes of it.
 extension Explorer {
     /// Follows every possible event of `row`.
     mutating func expand() throws(Violation) {

@@ -1,9 +1,8 @@
+import RaftCore
+
 /// The shortest way to a state, told event by event.
 ///
 /// A state's number leads to its parent's, and expanding each parent again shows the event.
-
-import RaftCore
-
 extension Explorer {
     /// The events up to state `number` and then `lastEvent`, which broke a promise.
     mutating func trace(to number: UInt32, lastEvent: ClusterEvent) -> [String] {

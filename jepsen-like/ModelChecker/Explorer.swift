@@ -1,10 +1,10 @@
-/// Breadth-first exploration of every reachable state of a setting.
-///
-/// The promises are checked in each state. The same setting always explores the same states in the same order.
-///
-/// A cluster state is a row of numbers: one node state each, the history, what was used of each allowance, and the
-/// messages in flight as an ascending set. A message that is never delivered is lost, so loss needs no event; when
-/// there are more than `messagesMax`, every choice of which to keep is followed.
+// Breadth-first exploration of every reachable state of a setting.
+//
+// The promises are checked in each state. The same setting always explores the same states in the same order.
+//
+// A cluster state is a row of numbers: one node state each, the history, what was used of each allowance, and the
+// messages in flight as an ascending set. A message that is never delivered is lost, so loss needs no event; when
+// there are more than `messagesMax`, every choice of which to keep is followed.
 
 import RaftCore
 

@@ -1,11 +1,10 @@
+import RaftCore
+
 /// What an exploration remembers of the past, as TLA+ specifications do with history variables: part of the state, as
 /// small as the promises allow.
 ///
 /// It records who led which term, what was committed, who was promised which vote, and what a read must at least see.
 /// It leaves out what the present state shows anyway.
-
-import RaftCore
-
 struct History: Hashable {
     struct Committed: Hashable {
         var entry: UInt32

@@ -1,4 +1,4 @@
-/// Histories by number, and what each step adds to each of them, computed once.
+// Histories by number, and what each step adds to each of them, computed once.
 
 import RaftCore
 

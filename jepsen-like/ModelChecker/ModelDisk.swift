@@ -1,9 +1,8 @@
+import RaftCore
+
 /// What one node has on its disk, and the writes still under way to it.
 ///
 /// A `PersistRequest` is carried out literally. A wrong one is reported, not repaired.
-
-import RaftCore
-
 struct ModelDisk {
     var hardState = HardState()
     /// From index 1 on: explorations are too short for snapshots.

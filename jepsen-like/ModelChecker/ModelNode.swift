@@ -1,6 +1,6 @@
-/// One node of an exploration: the real core by value, its disk, and what happens to them in one event.
-///
-/// A step depends only on the node's own value and the event.
+// One node of an exploration: the real core by value, its disk, and what happens to them in one event.
+//
+// A step depends only on the node's own value and the event.
 
 import RaftCore
 

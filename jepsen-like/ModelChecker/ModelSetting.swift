@@ -1,9 +1,8 @@
+import RaftCore
+
 /// One bounded world to explore completely: who is there, what may happen, and how often.
 ///
 /// All bounds are stated here, and nothing else limits the behaviour that is explored.
-
-import RaftCore
-
 public struct ModelSetting: Sendable {
     public var name: String
     /// What it is for, in one line.

@@ -1,7 +1,7 @@
-/// Whether the exhaustive check can fail: the setting that must find each bug that can be injected into the core.
-///
-/// Bugs that are missing here need what no setting has: leases, snapshots, lost directories, several builds, or a node
-/// around the core. The local assertions are off, so that every bug must show in what the cluster does.
+// Whether the exhaustive check can fail: the setting that must find each bug that can be injected into the core.
+//
+// Bugs that are missing here need what no setting has: leases, snapshots, lost directories, several builds, or a node
+// around the core. The local assertions are off, so that every bug must show in what the cluster does.
 
 #if MUTANTS
 import RaftCore

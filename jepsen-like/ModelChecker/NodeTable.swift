@@ -1,7 +1,7 @@
-/// The states of single nodes by number, and what each event does to each of them, computed once.
-///
-/// A cluster has millions of states, its nodes only thousands: so the core itself runs once per node state and event,
-/// and the exploration of clusters is arithmetic on numbers.
+// The states of single nodes by number, and what each event does to each of them, computed once.
+//
+// A cluster has millions of states, its nodes only thousands: so the core itself runs once per node state and event,
+// and the exploration of clusters is arithmetic on numbers.
 
 import RaftCore
 

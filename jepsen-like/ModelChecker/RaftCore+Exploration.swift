@@ -1,6 +1,7 @@
-/// The model checker reads the state of a core as words, so that equal states are known as equal.
-///
-/// This file only reads. What sets the clocks of a core is in its own module, in `RaftCore+Ageing.swift`.
+// The model checker reads the state of a core as words, so that equal states are known as equal.
+//
+// This file only reads. What sets the clocks of a core is in its own module, in `RaftCore+Ageing.swift`.
+
 import RaftCore
 
 /// What an explorer looks at beside `ClusterView`.

@@ -1,8 +1,7 @@
-/// The settings that are explored, with their bounds: together they cover elections, replication, storage, membership,
-/// reads and transfers, each deep in its own matter and shallow in the others'.
-
 import RaftCore
 
+/// The settings that are explored, with their bounds: together they cover elections, replication, storage, membership,
+/// reads and transfers, each deep in its own matter and shallow in the others'.
 extension ModelSetting {
     public static let all: [ModelSetting] = [
         elections, electionsPlain, replication, divergence, silence, storage, overlap, joint, joining, joiningPair,

@@ -3,7 +3,6 @@
 ///
 /// A state's name is the sum of the names of its parts, so a part is hashed once, and the order of the parts does not
 /// show, which is right for a set of messages and, as every part carries its place, for everything else.
-
 struct StateKey: Hashable {
     var low: UInt64 = 0
     var high: UInt64 = 0

@@ -1,6 +1,6 @@
-/// Everything an exploration meets is kept once and goes by its number from then on.
-///
-/// Each log entry and each message has exactly one number.
+// Everything an exploration meets is kept once and goes by its number from then on.
+//
+// Each log entry and each message has exactly one number.
 
 import RaftCore
 

@@ -1,7 +1,6 @@
-/// A broken promise, with the number of the invariant it breaks.
-
 import RaftCore
 
+/// A broken promise, with the number of the invariant it breaks.
 public struct Violation: Error, Hashable, Sendable, CustomStringConvertible {
     public var invariant: Invariant
     public var detail: String

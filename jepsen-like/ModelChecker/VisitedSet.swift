@@ -1,7 +1,6 @@
 /// The states seen so far by name, each with the number of the state it was first reached from.
 ///
 /// States are numbered in order of discovery. The table is open-addressed over flat arrays and takes 28 bytes a state.
-
 struct VisitedSet {
     private(set) var keys: ContiguousArray<StateKey> = []
     private(set) var parents: ContiguousArray<UInt32> = []

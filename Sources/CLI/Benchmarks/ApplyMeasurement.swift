@@ -1,9 +1,9 @@
-/// How many rows a second the state machine applies, without consensus, network and log.
-///
-/// The figures are meaningful only for batch sizes that a real node uses.
 import Foundation
 import StateMachine
 
+/// How many rows a second the state machine applies, without consensus, network and log.
+///
+/// The figures are meaningful only for batch sizes that a real node uses.
 public struct ApplyMeasurement: Sendable {
     public struct Result: Sendable {
         public var name: String

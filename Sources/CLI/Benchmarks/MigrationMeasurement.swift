@@ -1,9 +1,9 @@
-/// How long a store that an earlier release filled takes to become one of this build, and for how long at a time.
-///
-/// A node rests between migration steps. This measurement does not, so that it reports only the work.
 import Foundation
 import StateMachine
 
+/// How long a store that an earlier release filled takes to become one of this build, and for how long at a time.
+///
+/// A node rests between migration steps. This measurement does not, so that it reports only the work.
 public struct MigrationMeasurement: Sendable {
     public struct Result: Sendable {
         /// Rows a second while the store was filled, with the tables and the text index of the earlier release.

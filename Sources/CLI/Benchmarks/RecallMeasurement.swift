@@ -1,10 +1,10 @@
+import Foundation
+import StateMachine
+
 /// How long a recall takes in stores of a given size, and how long such a store takes to open: without HTTP and
 /// consensus, and without the embedding of the question, which are measured elsewhere and do not grow with the store.
 ///
 /// A query that finds nothing does not count as answered, however fast it was.
-import Foundation
-import StateMachine
-
 public struct RecallMeasurement: Sendable {
     public struct Row: Sendable {
         public var name: String

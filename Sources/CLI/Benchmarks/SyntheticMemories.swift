@@ -1,10 +1,10 @@
+import RaftCore
+import StateMachine
+
 /// Memories and questions for measurements, as many as wanted: texts whose words are as unequal as those of a language,
 /// and vectors in clusters.
 ///
 /// The same number always gives the same memory. The data is for timing only and says nothing about recall quality.
-import RaftCore
-import StateMachine
-
 struct SyntheticMemories: Sendable {
     static let dimension = 384
     static let model = VectorModel(tag: "synthetic", dimension: dimension)

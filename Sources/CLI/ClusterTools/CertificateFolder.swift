@@ -1,11 +1,11 @@
-/// What `mneme certs` keeps: an authority, and below it one directory to hand to each node and client.
-///
-/// Everything is signed before the first file is written, so bad input leaves nothing behind. Each file is replaced by a
-/// rename, because running nodes read them.
 import Foundation
 import Posix
 import TLS
 
+/// What `mneme certs` keeps: an authority, and below it one directory to hand to each node and client.
+///
+/// Everything is signed before the first file is written, so bad input leaves nothing behind. Each file is replaced by a
+/// rename, because running nodes read them.
 public struct CertificateFolder: Sendable {
     public struct Holder: Hashable, Sendable {
         public var name: String

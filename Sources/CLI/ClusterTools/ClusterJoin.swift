@@ -1,9 +1,9 @@
-/// Asks a running cluster to take in a new node: the one call that `mneme serve --join` makes before it is a node.
-///
-/// Nothing is written to disk here; the caller saves the cluster's answer.
 import Client
 import Posix
 
+/// Asks a running cluster to take in a new node: the one call that `mneme serve --join` makes before it is a node.
+///
+/// Nothing is written to disk here; the caller saves the cluster's answer.
 public struct ClusterJoin: Sendable {
     /// Elections may come between; after this long there is no cluster that could take a node in.
     private static let callMilliseconds: Int64 = 30_000

@@ -1,10 +1,10 @@
-/// Where the nodes of a local cluster live: ids, ports, directories, and the command line of each.
-///
-/// All of this is decided before any process starts.
 import Client
 import Foundation
 import Posix
 
+/// Where the nodes of a local cluster live: ids, ports, directories, and the command line of each.
+///
+/// All of this is decided before any process starts.
 public struct ClusterLayout: Hashable, Sendable {
     public struct Member: Hashable, Sendable {
         public var id: UInt64

@@ -1,13 +1,15 @@
-/// What `cluster status` says about keys: which nodes are open, and who would be refused if they were not.
 import Client
 import JSON
 
+/// What `cluster status` says about keys: which nodes are open, and who would be refused if they were not.
 extension ClusterStatusView {
     var keys: String {
         var table = TextTable([
             ("WITHOUT A KEY", .left), ("AGENT", .left), ("AT NODE", .right), ("REQUESTS", .right), ("LAST", .left),
         ])
-        var (warnings, isOptional, isEmpty) = ("", false, true)
+        var warnings = ""
+        var isOptional = false
+        var isEmpty = true
         for report in sights.compactMap(\.report) {
             guard let keys = report.document["keys"] else { continue }
             if keys["mode"]?.stringValue == "optional" { isOptional = true }

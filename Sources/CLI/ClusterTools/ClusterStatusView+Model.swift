@@ -1,7 +1,7 @@
-/// What `cluster status` says about the embedding model, once the cluster has chosen one or its nodes disagree.
 import Client
 import JSON
 
+/// What `cluster status` says about the embedding model, once the cluster has chosen one or its nodes disagree.
 extension ClusterStatusView {
     var model: String {
         let reports = sights.compactMap(\.report).filter { $0.document["model"] != nil }

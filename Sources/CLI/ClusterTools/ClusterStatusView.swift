@@ -1,9 +1,9 @@
-/// `cluster status`: what the nodes say, side by side.
-///
-/// A node that did not answer is listed too, so that an outage is visible.
 import Client
 import JSON
 
+/// `cluster status`: what the nodes say, side by side.
+///
+/// A node that did not answer is listed too, so that an outage is visible.
 public struct ClusterStatusView: Sendable {
     public let endpoints: [Endpoint]
     public let sights: [ClusterWatcher.Sight]

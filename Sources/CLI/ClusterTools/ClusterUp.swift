@@ -1,9 +1,9 @@
-/// `cluster up`: a whole cluster in the foreground, until Ctrl-C.
-///
-/// The command returns only after all its nodes have exited.
 import Client
 import Posix
 
+/// `cluster up`: a whole cluster in the foreground, until Ctrl-C.
+///
+/// The command returns only after all its nodes have exited.
 public struct ClusterUp: Sendable {
     public struct Options: Hashable, Sendable {
         public var nodes: Int

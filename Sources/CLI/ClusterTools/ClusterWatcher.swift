@@ -1,9 +1,9 @@
-/// Polls the nodes until their status meets a condition or a deadline passes.
-///
-/// There is no event to wait for across processes, so each node is asked every `pollInterval`.
 import Client
 import Posix
 
+/// Polls the nodes until their status meets a condition or a deadline passes.
+///
+/// There is no event to wait for across processes, so each node is asked every `pollInterval`.
 public struct ClusterWatcher: Sendable {
     /// 20 ms: well below an election, and nothing a node would feel.
     public static let pollInterval = Duration.milliseconds(20)

@@ -1,14 +1,14 @@
-/// Lines for the person at the terminal.
-///
-/// Lines can carry a time and can be overwritten. Escape codes go only to a terminal, so redirected output stays plain.
-/// All output of the commands passes here and has its control characters escaped, because it may quote a store, a node or a
-/// file. In a block the line feeds stay, so its builder escapes the fields that it quotes with `escapedLine`.
 import Client
 import Foundation
 import JSON
 import Posix
 import Synchronization
 
+/// Lines for the person at the terminal.
+///
+/// Lines can carry a time and can be overwritten. Escape codes go only to a terminal, so redirected output stays plain.
+/// All output of the commands passes here and has its control characters escaped, because it may quote a store, a node or a
+/// file. In a block the line feeds stay, so its builder escapes the fields that it quotes with `escapedLine`.
 public final class Console: Sendable {
     private let start = ContinuousClock().now
     private let isTerminal: Bool

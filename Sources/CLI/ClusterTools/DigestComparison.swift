@@ -1,11 +1,11 @@
-/// Compares what all nodes hold: their rolling digests at one index, also under load; and, when those differ or when
-/// asked, the content of their tables, down to the first row that is not the same.
-///
-/// This implements `mneme cluster verify`. It only reads, and nodes that it could not compare do not count as equal.
 import Client
 import JSON
 import Posix
 
+/// Compares what all nodes hold: their rolling digests at one index, also under load; and, when those differ or when
+/// asked, the content of their tables, down to the first row that is not the same.
+///
+/// This implements `mneme cluster verify`. It only reads, and nodes that it could not compare do not count as equal.
 public struct DigestComparison: Sendable {
     public struct Report: Sendable {
         /// Index at which all nodes were compared.

@@ -1,10 +1,10 @@
-/// Real nodes of this executable on loopback, as children of this process.
-///
-/// No child may be left running at the end. A node that exits is restarted only on request, so crashes stay visible.
 import Client
 import Posix
 import Synchronization
 
+/// Real nodes of this executable on loopback, as children of this process.
+///
+/// No child may be left running at the end. A node that exits is restarted only on request, so crashes stay visible.
 public final class LocalCluster: Sendable {
     public let layout: ClusterLayout
     private let executable: String

@@ -1,8 +1,8 @@
+import Foundation
+
 /// The last lines a node wrote before it ended.
 ///
 /// They go into error messages, so reading them never fails: a missing log gives no lines.
-import Foundation
-
 enum OutputTail {
     private static let linesMax = 6
     private static let bytesMax: UInt64 = 8192

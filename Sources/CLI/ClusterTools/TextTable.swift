@@ -1,8 +1,8 @@
+import JSON
+
 /// Columns that line up.
 ///
 /// A column is as wide as its widest cell, so nothing is wrapped or cut. Cells are escaped, so a row is one line.
-import JSON
-
 public struct TextTable: Sendable {
     public enum Alignment: Sendable { case left, right }
 

@@ -1,8 +1,8 @@
-/// A directory with `ca.crt`, `tls.crt` and `tls.key`, judged as the node or client that uses it would.
 import ClusterTools
 import Foundation
 import TLS
 
+/// A directory with `ca.crt`, `tls.crt` and `tls.key`, judged as the node or client that uses it would.
 enum CertificateChecks {
     typealias Identity = (nodeID: UInt64, clusterName: String)
 

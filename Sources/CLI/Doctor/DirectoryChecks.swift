@@ -1,10 +1,10 @@
-/// A data directory, of a running node, a stopped one, or one that is yet to be founded. Nothing in it is changed.
 import ClusterTools
 import Foundation
 import Posix
 import Raft
 import Server
 
+/// A data directory, of a running node, a stopped one, or one that is yet to be founded. Nothing in it is changed.
 struct DirectoryChecks {
     /// What an empty node takes at least, and what it keeps free beside its data.
     private static let roomBytesMin = 48 << 20
@@ -77,7 +77,8 @@ struct DirectoryChecks {
         if case .failure(let problem) = recorded {
             return [.problem(.directory, problem.description, "a node refuses to start there until that is done")]
         }
-        let (hasLog, hasStore) = (access(path + "/log", F_OK) == 0, access(path + "/store/CURRENT", F_OK) == 0)
+        let hasLog = access(path + "/log", F_OK) == 0
+        let hasStore = access(path + "/store/CURRENT", F_OK) == 0
         guard let founding else {
             guard hasStore, !hasLog else { return [.ok(.directory, "no node was founded in it yet")] }
             return [.problem(.directory, "it has store/ but no log/", rebuild)]

@@ -1,8 +1,8 @@
+import Client
+
 /// Looks at this machine, a data directory, certificates and running nodes, and says what to do about what it finds.
 ///
 /// It changes nothing and starts no node.
-import Client
-
 public struct Examination: Sendable {
     /// The data directories to look at, whether they exist or not.
     public var directories: [String] = []

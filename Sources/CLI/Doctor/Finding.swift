@@ -1,7 +1,7 @@
-/// One thing that the doctor looked at, and how all of them are shown.
 import ClusterTools
 import JSON
 
+/// One thing that the doctor looked at, and how all of them are shown.
 public struct Finding: Hashable, Sendable {
     public enum Level: String, Sendable {
         case ok

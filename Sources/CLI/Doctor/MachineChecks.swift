@@ -1,4 +1,3 @@
-/// What a node that is started from this shell would find on this machine.
 import ClusterTools
 import Foundation
 import NIOCore
@@ -6,6 +5,7 @@ import NIOPosix
 import Posix
 import Server
 
+/// What a node that is started from this shell would find on this machine.
 enum MachineChecks {
     /// With fewer, a node turns clients away long before it is busy.
     private static let openFilesComfortable = 4_096

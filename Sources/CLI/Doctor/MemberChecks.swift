@@ -1,7 +1,7 @@
-/// What shows only when the nodes' accounts are laid side by side.
 import Client
 import ClusterTools
 
+/// What shows only when the nodes' accounts are laid side by side.
 enum MemberChecks {
     /// A leader hears from a sound member many times a second.
     private static let silenceMillisecondsMax: UInt64 = 3_000

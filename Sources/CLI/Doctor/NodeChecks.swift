@@ -1,8 +1,8 @@
-/// One endpoint, judged by its own status. A field that an earlier build does not send is passed over.
 import Client
 import ClusterTools
 import JSON
 
+/// One endpoint, judged by its own status. A field that an earlier build does not send is passed over.
 enum NodeChecks {
     /// Beyond this the nodes no longer count a clock as agreeing.
     private static let clockSecondsMax = 10

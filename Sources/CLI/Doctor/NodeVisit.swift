@@ -1,7 +1,7 @@
-/// What came of asking one endpoint for its status.
 import Client
 import Foundation
 
+/// What came of asking one endpoint for its status.
 struct NodeVisit: Sendable {
     var endpoint: Endpoint
     var status: Result<NodeReport, ClientError>
@@ -19,7 +19,8 @@ struct NodeVisit: Sendable {
     }
 
     private static func visit(_ place: Int, _ client: MemoryClient) async -> NodeVisit {
-        let (endpoint, timeout) = (client.endpoints[place], client.options.attemptTimeoutMilliseconds)
+        let endpoint = client.endpoints[place]
+        let timeout = client.options.attemptTimeoutMilliseconds
         do throws(ClientError) {
             let report = try await client.status(of: place, timeoutMilliseconds: timeout)
             let before = time(nil)

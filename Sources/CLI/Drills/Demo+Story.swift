@@ -1,9 +1,9 @@
-/// The steps of the demo, and what it prints about each.
 import Client
 import ClusterTools
 import Posix
 import Synchronization
 
+/// The steps of the demo, and what it prints about each.
 extension Demo {
     func play(_ texts: SourceTexts, _ cluster: LocalCluster) async throws(ToolError) -> VerificationReport {
         console.line("Mneme demo: three nodes on this machine, one of them will die while we write.")

@@ -1,10 +1,10 @@
-/// `make demo`: three real nodes, real text, a leader killed in the middle of the writing, and the proof afterwards.
-///
-/// The demo reports success only if the verification passed, and cleans up after itself.
 import Client
 import ClusterTools
 import Posix
 
+/// `make demo`: three real nodes, real text, a leader killed in the middle of the writing, and the proof afterwards.
+///
+/// The demo reports success only if the verification passed, and cleans up after itself.
 public struct Demo: Sendable {
     public struct Options: Hashable, Sendable {
         /// How many memories to store at most.

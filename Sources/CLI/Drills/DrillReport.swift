@@ -1,7 +1,7 @@
-/// What the repetitions of a drill showed: a line each, and the percentiles.
 import Client
 import JSON
 
+/// What the repetitions of a drill showed: a line each, and the percentiles.
 public struct DrillReport: Hashable, Sendable {
     public struct Repetition: Hashable, Sendable {
         public var number: Int

@@ -1,10 +1,10 @@
+import Client
+import ClusterTools
+
 /// The second half of "exactly once": the same key again gives the same answer, also from another node, after a leader
 /// change and a restart.
 ///
 /// A request is replayed byte for byte, because a node refuses a different request under the same key.
-import Client
-import ClusterTools
-
 extension KillLeaderDrill {
     private static let replaysAroundKill = 30
     private static let replaysElsewhere = 30

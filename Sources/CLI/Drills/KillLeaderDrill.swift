@@ -1,12 +1,12 @@
-/// The leader is killed with -9 under load, comes back, and everything acknowledged must be there, once.
-///
-/// All repetitions use the same cluster of three, so that logs grow, leaders move and recovery meets real history. Any
-/// violation fails the drill. It always removes its processes and directories.
 import Client
 import ClusterTools
 import Posix
 import Synchronization
 
+/// The leader is killed with -9 under load, comes back, and everything acknowledged must be there, once.
+///
+/// All repetitions use the same cluster of three, so that logs grow, leaders move and recovery meets real history. Any
+/// violation fails the drill. It always removes its processes and directories.
 public struct KillLeaderDrill: Sendable {
     public struct Options: Hashable, Sendable {
         public var repetitions: Int

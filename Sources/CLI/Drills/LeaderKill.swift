@@ -1,10 +1,10 @@
-/// One kill of the leader and its return, as the demo tells it and the drill repeats it.
-///
-/// This finds the leader, kills it, restarts it and waits until it has recovered.
 import Client
 import ClusterTools
 import Posix
 
+/// One kill of the leader and its return, as the demo tells it and the drill repeats it.
+///
+/// This finds the leader, kills it, restarts it and waits until it has recovered.
 struct LeaderKill: Sendable {
     /// How long a cluster may be without a leader before that is an error, and a node may take to catch up.
     static let leaderLimit = Duration.seconds(30)

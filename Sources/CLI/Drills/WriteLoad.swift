@@ -1,9 +1,9 @@
-/// Concurrent writers that go round-robin through all nodes and do not let go of a write before it is acknowledged.
-///
-/// A retry sends the same request under the same idempotency key, so each memory must be stored exactly once.
 import Client
 import ClusterTools
 
+/// Concurrent writers that go round-robin through all nodes and do not let go of a write before it is acknowledged.
+///
+/// A retry sends the same request under the same idempotency key, so each memory must be stored exactly once.
 struct WriteLoad: Sendable {
     /// One write may take this long, elections and restarts included, before it counts as failed.
     static let writeTimeoutMilliseconds: Int64 = 60_000

@@ -1,12 +1,12 @@
-/// A database file of v0.6.3 (schema 16) or of a later release, read only.
-///
-/// Only the columns of v0.6.3 are read, which later releases still have. Files of an earlier schema are refused.
 import CSQLite
 import ClusterTools
 import Foundation
 import JSON
 import Posix
 
+/// A database file of v0.6.3 (schema 16) or of a later release, read only.
+///
+/// Only the columns of v0.6.3 are read, which later releases still have. Files of an earlier schema are refused.
 final class DatabaseImportSource: ImportSource {
     static let schemaVersionMin: Int64 = 16
     private let handle: OpaquePointer

@@ -1,12 +1,12 @@
-/// Brings a v0.6.3 database or export into a cluster, batch by batch.
-///
-/// Each batch is one command whose idempotency key names the run and its place in it, so a retry takes effect once.
-/// A new run has new keys and therefore restores what was deleted since. The import stops at the first failed batch.
 import Client
 import ClusterTools
 import JSON
 import Posix
 
+/// Brings a v0.6.3 database or export into a cluster, batch by batch.
+///
+/// Each batch is one command whose idempotency key names the run and its place in it, so a retry takes effect once.
+/// A new run has new keys and therefore restores what was deleted since. The import stops at the first failed batch.
 public struct Importer: Sendable {
     public struct Report: Sendable {
         /// Here now as the file has them.

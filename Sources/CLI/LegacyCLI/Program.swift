@@ -1,5 +1,6 @@
-/// The commands of ai-memory v0.6.3: all of them under that name, and under the name `mneme` those that it has no own
-/// form of.
+// The commands of ai-memory v0.6.3: all of them under that name, and under the name `mneme` those that it has no own
+// form of.
+
 import Client
 import ClusterTools
 import Foundation

@@ -1,12 +1,12 @@
-/// The messages that were read and not yet answered.
-///
-/// They are answered one at a time in their order, as by v0.6.3, so a script's recall sees its store. Reading goes ahead of
-/// that, within a bound, so that a cancellation reaches the call that it is about.
 import Dispatch
 import JSON
 import MCP
 import Synchronization
 
+/// The messages that were read and not yet answered.
+///
+/// They are answered one at a time in their order, as by v0.6.3, so a script's recall sees its store. Reading goes ahead of
+/// that, within a bound, so that a cancellation reaches the call that it is about.
 final class Backlog: Sendable {
     struct Entry: Sendable {
         var number: Int

@@ -1,7 +1,3 @@
-/// Imports the database that a configuration of v0.6.3 names, once, and never writes to it.
-///
-/// A register in the store says that it was done, so a deleted memory does not come back with the next session, and a new
-/// store gets the file anew. The register is written last: an import that was cut off is repeated.
 import Client
 import ClusterTools
 import Foundation
@@ -10,6 +6,10 @@ import Operations
 import PersonalNode
 import Posix
 
+/// Imports the database that a configuration of v0.6.3 names, once, and never writes to it.
+///
+/// A register in the store says that it was done, so a deleted memory does not come back with the next session, and a new
+/// store gets the file anew. The register is written last: an import that was cut off is repeated.
 package struct FormerImport {
     let path: String
     let destination: Destination
@@ -105,7 +105,9 @@ package struct FormerImport {
     /// A file is known by its path, and by its inode and time when its project was renamed. In a cluster, equal paths on
     /// two machines are two files. A laptop's name changes, so it plays no part there.
     private func registers(of file: Int32) -> [String] {
-        var (status, names, host) = (stat(), [realPath], "")
+        var status = stat()
+        var names = [realPath]
+        var host = ""
         if fstat(file, &status) == 0 { names.append("\(status.st_ino) \(status.st_mtim.tv_nsec) \(stamp)") }
         if case .cluster = destination { host = SystemText.hostName() + ":" }
         return names.map { name in

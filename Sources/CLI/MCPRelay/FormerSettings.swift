@@ -1,10 +1,10 @@
-/// What the environment and `~/.config/ai-memory/config.toml` of v0.6.3 say.
 import Foundation
 import JSON
 import MCP
 import PersonalNode
 import TextFormats
 
+/// What the environment and `~/.config/ai-memory/config.toml` of v0.6.3 say.
 public struct FormerSettings: Sendable {
     private static let databaseDefault = "ai-memory.db"
 
@@ -46,7 +46,8 @@ public struct FormerSettings: Sendable {
     private mutating func read(_ file: String) {
         // TOML allows quotes around a name too.
         func name(_ text: Substring) -> String { text.filter { !"\"' \t".contains($0) } }
-        var (table, closing) = ("", String?.none)
+        var table = ""
+        var closing = String?.none
         for (place, written) in file.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated() {
             let line = WrittenText.trimmed(String(written))
             let sides = line.split(separator: "=", maxSplits: 1)
@@ -57,7 +58,8 @@ public struct FormerSettings: Sendable {
             } else if line.hasPrefix("["), let end = line.firstIndex(of: "]") {
                 table = name(line[..<end].drop { $0 == "[" }) + "."
             } else if sides.count == 2 {
-                let (key, rest) = (table + name(sides[0]), WrittenText.trimmed(String(sides[1])))
+                let key = table + name(sides[0])
+                let rest = WrittenText.trimmed(String(sides[1]))
                 // Lists and long strings belong to keys that are not read here, and may go on for lines.
                 closing =
                     [("[", "]"), ("\"\"\"", "\"\"\"")].first { rest.hasPrefix($0) && !rest.dropFirst().contains($1) }?.1

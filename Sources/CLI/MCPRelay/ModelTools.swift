@@ -1,5 +1,6 @@
-/// The tools that need a language model. The model runs beside the agent, so they are made here of calls to other tools,
-/// and a node never waits for one.
+// The tools that need a language model. The model runs beside the agent, so they are made here of calls to other tools,
+// and a node never waits for one.
+
 import Client
 import JSON
 import MCP

@@ -1,7 +1,8 @@
-/// Carries one message at a time to `POST /mcp` of whichever node answers.
-///
-/// Each message gets an idempotency key, so it can be sent again after any failure and still takes effect once. Unlike
-/// `MemoryClient`, a link starts its node when that is gone, and lets go of a call as soon as it is cancelled.
+// Carries one message at a time to `POST /mcp` of whichever node answers.
+//
+// Each message gets an idempotency key, so it can be sent again after any failure and still takes effect once. Unlike
+// `MemoryClient`, a link starts its node when that is gone, and lets go of a call as soon as it is cancelled.
+
 import Client
 import ClusterTools
 import JSON
@@ -93,10 +94,13 @@ actor NodeLink {
     }
 
     private func sendInRounds(_ request: ClientRequest) async throws(Failure) -> [UInt8] {
-        let (start, limit) = (ContinuousClock.now, Duration.milliseconds(options.callTimeoutMilliseconds))
+        let start = ContinuousClock.now
+        let limit = Duration.milliseconds(options.callTimeoutMilliseconds)
         let deadline = start + (hasFailed ? min(limit, Self.shortPatience) : limit)
         var share = connections.count == 1 ? limit : min(Self.firstAttempt, (deadline - start) / connections.count)
-        var (failures, isInDoubt, pause) = ([Int: Failure](), false, Duration.milliseconds(10))
+        var failures = [Int: Failure]()
+        var isInDoubt = false
+        var pause = Duration.milliseconds(10)
         repeat {
             if case .personal(let node) = destination, !isReached {
                 do { try await node.reach(until: deadline) } catch {

@@ -1,5 +1,3 @@
-/// One MCP session on standard input and output. It opens no store: tools run on a node, so that any number of these
-/// processes share one memory, and any of them can be killed.
 import Client
 import ClusterTools
 import Foundation
@@ -7,6 +5,8 @@ import JSON
 import MCP
 import Posix
 
+/// One MCP session on standard input and output. It opens no store: tools run on a node, so that any number of these
+/// processes share one memory, and any of them can be killed.
 public actor Relay {
     private static let pingWaitMax = Duration.seconds(3)
 

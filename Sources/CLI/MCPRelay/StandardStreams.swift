@@ -1,4 +1,5 @@
-/// Lines from standard input and to standard output. Either may be a pipe, a socket, a file or a terminal, blocking or not.
+// Lines from standard input and to standard output. Either may be a pipe, a socket, a file or a terminal, blocking or not.
+
 import ClusterTools
 import Foundation
 import Posix
@@ -17,7 +18,8 @@ struct LineCutter {
 
     /// Returns the lines that these bytes complete, without the blank ones.
     mutating func take(_ bytes: ArraySlice<UInt8>) -> [Line] {
-        var (lines, rest) = ([Line](), bytes)
+        var lines = [Line]()
+        var rest = bytes
         while true {
             let end = rest.firstIndex(of: 0x0a)
             begun?.append(contentsOf: rest[..<(end ?? rest.endIndex)])
@@ -51,7 +53,8 @@ struct StandardStreams: Sendable {
 
     /// Blocks until the input ends. A last line needs no line end.
     func readLines(_ take: (LineCutter.Line) -> Void) {
-        var (cutter, buffer) = (LineCutter(bytesMax: Self.lineBytesMax), [UInt8](repeating: 0, count: 64 << 10))
+        var cutter = LineCutter(bytesMax: Self.lineBytesMax)
+        var buffer = [UInt8](repeating: 0, count: 64 << 10)
         while true {
             let count = read(0, &buffer, buffer.count)
             if count < 0, errno == EINTR || errno == EAGAIN {

@@ -1,8 +1,8 @@
-/// The resources that a session watches. One position in the cluster's stream of changes serves all of them, and it
-/// outlasts any node.
 import JSON
 import MCP
 
+/// The resources that a session watches. One position in the cluster's stream of changes serves all of them, and it
+/// outlasts any node.
 actor Watches {
     enum Key: Hashable {
         /// By the id of its request.

@@ -1,13 +1,13 @@
-/// Shows a browser a node that listens on a Unix socket only: it serves the console on loopback and passes its calls on.
-///
-/// The socket is its owner's alone, while every user of the machine can reach loopback. So the bridge draws a secret, which
-/// stands in the address that it prints, and passes nothing on without it.
 import Client
 import HTTPServer
 import JSON
 import NIOPosix
 import WebConsole
 
+/// Shows a browser a node that listens on a Unix socket only: it serves the console on loopback and passes its calls on.
+///
+/// The socket is its owner's alone, while every user of the machine can reach loopback. So the bridge draws a secret, which
+/// stands in the address that it prints, and passes nothing on without it.
 public struct ConsoleBridge: Sendable {
     private static let host = "127.0.0.1"
     private static let answerBytesMax = 64 << 20

@@ -1,12 +1,12 @@
-/// The directory of a person's own node: its data, its socket, its lock and its log.
-///
-/// The socket is here and not in `$XDG_RUNTIME_DIR`, because MCP clients pass on little more than `$HOME`, and all of a
-/// person's agents have to compute the same address.
 import Client
 import ClusterTools
 import Foundation
 import Posix
 
+/// The directory of a person's own node: its data, its socket, its lock and its log.
+///
+/// The socket is here and not in `$XDG_RUNTIME_DIR`, because MCP clients pass on little more than `$HOME`, and all of a
+/// person's agents have to compute the same address.
 public struct PersonalDirectory: Sendable {
     public static let socketName = "node.sock"
     private static let logBytesMax = 1 << 20

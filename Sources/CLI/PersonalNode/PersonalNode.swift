@@ -1,8 +1,3 @@
-/// Finds a person's own node, or starts it in the background.
-///
-/// One lock decides who starts it. The winner hands that very lock to the node as its standard input, so it is never free
-/// in between, and the kernel frees it however the node ends. There is no file with a pid, and a socket is removed only by
-/// the holder of the lock.
 import Client
 import ClusterTools
 import Foundation
@@ -10,6 +5,11 @@ import JSON
 import NIOPosix
 import Posix
 
+/// Finds a person's own node, or starts it in the background.
+///
+/// One lock decides who starts it. The winner hands that very lock to the node as its standard input, so it is never free
+/// in between, and the kernel frees it however the node ends. There is no file with a pid, and a socket is removed only by
+/// the holder of the lock.
 public struct PersonalNode: Sendable {
     public struct Build: Sendable {
         /// A node gives way to a build of a higher generation, and never to one that is only different.
@@ -48,7 +48,8 @@ public struct PersonalNode: Sendable {
     /// - Throws: at once when the directory cannot be used or the node refuses to start, else at the deadline.
     public func reach(until deadline: ContinuousClock.Instant) async throws(ToolError) {
         try directory.prepare()
-        var (started, hasReplaced) = ([ChildProcess](), false)
+        var started = [ChildProcess]()
+        var hasReplaced = false
         while true {
             if let report = await ask("GET", until: deadline) {
                 // It is asked only once, so that two builds can never take turns for ever.

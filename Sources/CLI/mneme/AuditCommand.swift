@@ -1,9 +1,9 @@
-/// `mneme audit`: who did what, when, from where and at which index.
 import ArgumentParser
 import Client
 import ClusterTools
 import JSON
 
+/// `mneme audit`: who did what, when, from where and at which index.
 struct AuditCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "audit", abstract: "Show who changed what, newest first.",

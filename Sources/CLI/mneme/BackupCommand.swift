@@ -1,4 +1,3 @@
-/// `mneme backup` saves one moment of a running cluster, and `mneme backup verify` proves that the file can be restored.
 import ArgumentParser
 import BackupFormat
 import Client
@@ -9,6 +8,7 @@ import PersonalNode
 import Posix
 import Server
 
+/// `mneme backup` saves one moment of a running cluster, and `mneme backup verify` proves that the file can be restored.
 struct BackupCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "backup",

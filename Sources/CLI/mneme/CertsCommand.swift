@@ -1,8 +1,8 @@
-/// `mneme certs`: an authority of the cluster's own, and the certificates of its nodes and clients.
 import ArgumentParser
 import ClusterTools
 import TLS
 
+/// `mneme certs`: an authority of the cluster's own, and the certificates of its nodes and clients.
 struct CertsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "certs", abstract: "Make and renew certificates for TLS.", subcommands: [Create.self, Renew.self])

@@ -1,4 +1,5 @@
-/// `mneme drill membership` and `mneme drill upgrade`: a cluster that is changed under load.
+// `mneme drill membership` and `mneme drill upgrade`: a cluster that is changed under load.
+
 import ArgumentParser
 import Drills
 

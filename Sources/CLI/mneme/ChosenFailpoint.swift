@@ -1,6 +1,7 @@
-/// In a test build, the point at which this process is to die: `MNEME_FAILPOINT=install.switched`.
-///
-/// Without the build flag `MUTANTS` there is nothing here, and the variable has no effect.
+// In a test build, the point at which this process is to die: `MNEME_FAILPOINT=install.switched`.
+//
+// Without the build flag `MUTANTS` there is nothing here, and the variable has no effect.
+
 #if MUTANTS
 import Failpoint
 import Foundation

@@ -1,7 +1,8 @@
-/// In a test build, `MNEME_MUTANT=M12` chooses the bug that this process is to have.
-///
-/// The lists of bugs exist only in the copy that `scripts/mutants build` makes. In any other build there is nothing here,
-/// and the variable means nothing.
+// In a test build, `MNEME_MUTANT=M12` chooses the bug that this process is to have.
+//
+// The lists of bugs exist only in the copy that `scripts/mutants build` makes. In any other build there is nothing here,
+// and the variable means nothing.
+
 #if MUTANTS
 import Foundation
 import ClusterTools

@@ -1,12 +1,12 @@
-/// `mneme cluster`: its subcommands, and the flags of `up` and `status`.
-///
-/// The subcommands that change the cluster are in `MembershipCommands`.
 import ArgumentParser
 import Client
 import ClusterTools
 import JSON
 import Posix
 
+/// `mneme cluster`: its subcommands, and the flags of `up` and `status`.
+///
+/// The subcommands that change the cluster are in `MembershipCommands`.
 struct ClusterCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cluster",

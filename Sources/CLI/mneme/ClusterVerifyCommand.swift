@@ -1,12 +1,12 @@
-/// `mneme cluster verify`: whether all nodes hold the same.
-///
-/// The command fails both when nodes differ and when they could not be compared.
 import ArgumentParser
 import Client
 import ClusterTools
 import JSON
 import Posix
 
+/// `mneme cluster verify`: whether all nodes hold the same.
+///
+/// The command fails both when nodes differ and when they could not be compared.
 struct ClusterVerifyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "verify",

@@ -1,4 +1,3 @@
-/// `mneme console`: where the memories can be seen in a browser.
 import ArgumentParser
 import Client
 import ClusterTools
@@ -8,6 +7,7 @@ import PersonalNode
 import Posix
 import WebConsole
 
+/// `mneme console`: where the memories can be seen in a browser.
 struct ConsoleCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "console", abstract: "Print the address at which a browser shows your memories.",
@@ -26,7 +26,8 @@ struct ConsoleCommand: AsyncParsableCommand {
             for endpoint in endpoints.prefix(1) { Self.show(endpoint.url + ConsolePage.path, isJSON: client.json) }
             return
         }
-        let (node, timeout) = (PersonalCommand.node, client.timeout)
+        let node = PersonalCommand.node
+        let timeout = client.timeout
         let key = ProcessInfo.processInfo.environment[ClientOptions.keyVariable]
         let bridge = ConsoleBridge(apiKey: key) {
             // The node ends when it has been idle for a while, and the page may be looked at again after that.

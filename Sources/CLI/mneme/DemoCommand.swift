@@ -1,7 +1,7 @@
-/// `mneme demo` and `mneme drill` kill a leader under load. The demo narrates it, and the drill measures it.
 import ArgumentParser
 import Drills
 
+/// `mneme demo` and `mneme drill` kill a leader under load. The demo narrates it, and the drill measures it.
 struct DemoCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "demo",

@@ -1,4 +1,3 @@
-/// `mneme doctor`: what is wrong here, and what to type about it.
 import ArgumentParser
 import Client
 import ClusterTools
@@ -8,6 +7,7 @@ import MCP
 import PersonalNode
 import Posix
 
+/// `mneme doctor`: what is wrong here, and what to type about it.
 struct DoctorCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "doctor",

@@ -1,4 +1,3 @@
-/// The administrator's key that comes with a first key which alone could lock everybody out.
 import Client
 import ClusterTools
 import Foundation
@@ -7,6 +6,7 @@ import Operations
 import PersonalNode
 import Posix
 
+/// The administrator's key that comes with a first key which alone could lock everybody out.
 enum FirstAdministrator {
     /// The clients that this process makes afterwards send the new key.
     static func make(isGradual: Bool, _ client: ClientArguments) async throws {
@@ -38,7 +38,8 @@ enum FirstAdministrator {
         let environment = ProcessInfo.processInfo.environment
         let named: String? = environment["XDG_CONFIG_HOME"].flatMap { $0.hasPrefix("/") ? $0 : nil }
         let base: String = named ?? "\(PersonalDirectory.home(environment))/.config"
-        let (directory, path) = ("\(base)/mneme", "\(base)/mneme/\(name)")
+        let directory = "\(base)/mneme"
+        let path = "\(base)/mneme/\(name)"
         try ForeignHome.check(creating: directory)
         do { try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true) } catch {
             throw ToolError("cannot make \(directory): \(error.localizedDescription)")

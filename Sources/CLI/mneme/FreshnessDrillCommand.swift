@@ -1,8 +1,8 @@
-/// `mneme drill freshness` checks that a recall through one node at once sees a write made through another.
 import ArgumentParser
 import Client
 import Drills
 
+/// `mneme drill freshness` checks that a recall through one node at once sees a write made through another.
 struct FreshnessDrillCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "freshness",

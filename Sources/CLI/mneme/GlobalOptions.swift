@@ -1,4 +1,5 @@
-/// Options that every command of a client takes, and that may also stand before the command.
+// Options that every command of a client takes, and that may also stand before the command.
+
 import ArgumentParser
 import Client
 import ClusterTools

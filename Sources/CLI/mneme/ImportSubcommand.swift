@@ -1,4 +1,3 @@
-/// `mneme import` loads a database or export of v0.6.3 into a cluster and reports what changed.
 import ArgumentParser
 import Client
 import ClusterTools
@@ -6,6 +5,7 @@ import Import
 import JSON
 import Posix
 
+/// `mneme import` loads a database or export of v0.6.3 into a cluster and reports what changed.
 struct ImportSubcommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "import",

@@ -1,4 +1,5 @@
-/// `mneme get` and `delete`: commands about one memory by its id.
+// `mneme get` and `delete`: commands about one memory by its id.
+
 import ArgumentParser
 import Client
 import ClusterTools

@@ -1,4 +1,3 @@
-/// The flags of `mneme serve` that say who is let in, and the files and spans of time that commands about keys take.
 import ArgumentParser
 import ClusterTools
 import Foundation
@@ -8,6 +7,7 @@ import Operations
 import Posix
 import Server
 
+/// The flags of `mneme serve` that say who is let in, and the files and spans of time that commands about keys take.
 struct KeyFlags: ParsableArguments {
     @Flag(help: "Refuse to start open, and never serve a caller without a key.")
     var requireKeys = false

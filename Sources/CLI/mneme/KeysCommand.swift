@@ -1,4 +1,3 @@
-/// `mneme keys`: who may do what. A secret is made here, and the cluster is sent only its hash.
 import ArgumentParser
 import Client
 import ClusterTools
@@ -6,6 +5,7 @@ import JSON
 import Operations
 import Posix
 
+/// `mneme keys`: who may do what. A secret is made here, and the cluster is sent only its hash.
 struct KeysCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "keys", abstract: "Make, list, rotate and revoke the keys of agents.",
@@ -178,7 +178,8 @@ struct ProofArguments: ParsableArguments {
 
     /// Prints the secret alone on standard output, so that a shell can take it.
     fileprivate func make(at target: String, _ fields: JSONObject, _ client: ClientArguments) async throws {
-        var (body, secret) = (fields, String?.none)
+        var body = fields
+        var secret = String?.none
         body["ttl_secs"] = expiresIn.map(JSONValue.integer)
         body["certificate_name"] = certificateName.map(JSONValue.string)
         if let certificate {

@@ -1,10 +1,10 @@
-/// `mneme load`: keeps a number of clients busy on a cluster and prints what they saw as one line of JSON.
-///
-/// The measuring is done by `LoadGenerator`.
 import ArgumentParser
 import Client
 import Drills
 
+/// `mneme load`: keeps a number of clients busy on a cluster and prints what they saw as one line of JSON.
+///
+/// The measuring is done by `LoadGenerator`.
 struct LoadCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "load",

@@ -1,11 +1,11 @@
-/// Times on the command line: without an offset they are those of the user's clock.
-///
-/// `WrittenTime` parses them, and this code supplies the local time zone. A node may be in another zone, so it is
-/// always sent the resolved instant.
 import ArgumentParser
 import Foundation
 import TextFormats
 
+/// Times on the command line: without an offset they are those of the user's clock.
+///
+/// `WrittenTime` parses them, and this code supplies the local time zone. A node may be in another zone, so it is
+/// always sent the resolved instant.
 enum LocalTime {
     static let sinceHelp: ArgumentHelp =
         "Created at or after this time or day; without an offset, by this machine's clock."

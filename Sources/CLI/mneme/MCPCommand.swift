@@ -1,4 +1,3 @@
-/// `mneme mcp`: the memory of an agent on standard input and output, and its entry in a client's configuration.
 import ArgumentParser
 import Client
 import ClusterTools
@@ -8,6 +7,7 @@ import MCPRelay
 import PersonalNode
 import Posix
 
+/// `mneme mcp`: the memory of an agent on standard input and output, and its entry in a client's configuration.
 struct MCPCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "mcp", abstract: "Give an agent its memory by MCP. No server has to be started.",

@@ -1,6 +1,3 @@
-/// `mneme measure`: how long each kind of request takes, and how fast the state machine applies.
-///
-/// The measuring is done by `SurfaceMeasurement` and `ApplyMeasurement`.
 import ArgumentParser
 import Benchmarks
 import Client
@@ -8,6 +5,9 @@ import ClusterTools
 import Drills
 import Posix
 
+/// `mneme measure`: how long each kind of request takes, and how fast the state machine applies.
+///
+/// The measuring is done by `SurfaceMeasurement` and `ApplyMeasurement`.
 struct MeasureCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "measure", abstract: "Measure every kind of request, or the state machine alone.",

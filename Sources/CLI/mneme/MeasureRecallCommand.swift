@@ -1,10 +1,10 @@
-/// `mneme measure recall`: how long a recall takes in a store of a given size, and how long that store takes to open.
-///
-/// The measuring is done by `RecallMeasurement`.
 import ArgumentParser
 import Benchmarks
 import ClusterTools
 
+/// `mneme measure recall`: how long a recall takes in a store of a given size, and how long that store takes to open.
+///
+/// The measuring is done by `RecallMeasurement`.
 struct MeasureRecallCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "recall", abstract: "Recall in a store of a given size, without HTTP and consensus.",

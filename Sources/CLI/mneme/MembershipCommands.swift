@@ -1,6 +1,7 @@
-/// `mneme cluster members`, `add`, `remove`, `replace`, `promote`, `priority` and `transfer`.
-///
-/// A change that is not finished within `--wait` gives exit code 1, although the cluster carries on with it.
+// `mneme cluster members`, `add`, `remove`, `replace`, `promote`, `priority` and `transfer`.
+//
+// A change that is not finished within `--wait` gives exit code 1, although the cluster carries on with it.
+
 import ArgumentParser
 import Client
 import ClusterTools

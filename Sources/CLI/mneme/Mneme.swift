@@ -1,12 +1,12 @@
-/// The `mneme` command.
-///
-/// It exits with 0 on success, 1 on failure and 2 on wrong usage. Subcommands only parse flags and print; their logic
-/// belongs in the library targets, where tests can reach it.
 import ArgumentParser
 import ClusterTools
 import Foundation
 import MCP
 
+/// The `mneme` command.
+///
+/// It exits with 0 on success, 1 on failure and 2 on wrong usage. Subcommands only parse flags and print; their logic
+/// belongs in the library targets, where tests can reach it.
 @main
 struct Mneme: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,4 +1,3 @@
-/// `mneme model fetch` and `list`: the models of this machine.
 import ArgumentParser
 import ClusterTools
 import Embedding
@@ -7,6 +6,7 @@ import JSON
 import ModelHub
 import Posix
 
+/// `mneme model fetch` and `list`: the models of this machine.
 struct ModelCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "model",

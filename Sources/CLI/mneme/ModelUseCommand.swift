@@ -1,9 +1,9 @@
-/// `mneme model use`: the embedding model of a cluster.
 import ArgumentParser
 import Client
 import ClusterTools
 import JSON
 
+/// `mneme model use`: the embedding model of a cluster.
 struct ModelUseCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "use", abstract: "Change the embedding model of a running cluster, or of a single node.",

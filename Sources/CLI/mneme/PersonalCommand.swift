@@ -1,4 +1,3 @@
-/// `mneme personal`: the node that `mneme mcp` and the memory commands start by themselves.
 import ArgumentParser
 import Client
 import ClusterTools
@@ -10,6 +9,7 @@ import Posix
 import Server
 import StateMachine
 
+/// `mneme personal`: the node that `mneme mcp` and the memory commands start by themselves.
 struct PersonalCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "personal", abstract: "Look at, or stop, your own node, which starts and ends by itself.",
@@ -26,7 +26,8 @@ struct PersonalCommand: ParsableCommand {
         @Flag(help: "One line of JSON on standard output.") var json = false
 
         func run() async throws {
-            let (directory, id) = (node.directory, try await node.report(until: .now + .seconds(5))?.processID)
+            let directory = node.directory
+            let id = try await node.report(until: .now + .seconds(5))?.processID
             let facts: JSONValue = [
                 "directory": .string(directory.path), "endpoint": .string("\(directory.endpoint)"),
                 "pid": id.map { .integer(Int64($0)) } ?? .null,
@@ -69,7 +70,8 @@ struct PersonalCommand: ParsableCommand {
         }
 
         private func enter() throws(ToolError) {
-            var (input, lock) = (stat(), stat())
+            var input = stat()
+            var lock = stat()
             guard chdir(directory) == 0, fstat(0, &input) == 0, stat("node.lock", &lock) == 0,
                 (input.st_dev, input.st_ino) == (lock.st_dev, lock.st_ino), flock(0, LOCK_EX | LOCK_NB) == 0
             else { throw ToolError("this node is started by `mneme mcp`; use `mneme serve` for a server") }
@@ -115,7 +117,8 @@ extension ClientArguments {
         guard !Self.areNamed(endpoints), await !PersonalNode.isServed(at: .default) else {
             return try parsedEndpoints()
         }
-        let (node, deadline) = (PersonalCommand.node, ContinuousClock.now + .seconds(timeout))
+        let node = PersonalCommand.node
+        let deadline = ContinuousClock.now + .seconds(timeout)
         if try await node.report(until: deadline) == nil {
             Console.error("note: no server at \(Endpoint.default); starting your own node in \(node.directory.path)")
         }

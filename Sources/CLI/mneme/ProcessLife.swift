@@ -1,4 +1,3 @@
-/// The first and the last thing that every command does, so that its exit code is true wherever its output leads.
 import ClusterTools
 import Foundation
 import JSON
@@ -6,6 +5,7 @@ import LegacyCLI
 import Posix
 import Server
 
+/// The first and the last thing that every command does, so that its exit code is true wherever its output leads.
 enum ProcessLife {
     private static let isNode = [["serve"], ["personal", "run"]].contains {
         Program.fromCommand(Array(CommandLine.arguments.dropFirst())).starts(with: $0)

@@ -1,4 +1,5 @@
-/// `mneme search`, `recall` and `list` query a cluster and print the memories found.
+// `mneme search`, `recall` and `list` query a cluster and print the memories found.
+
 import ArgumentParser
 import Client
 import ClusterTools

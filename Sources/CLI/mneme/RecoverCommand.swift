@@ -1,11 +1,11 @@
-/// `mneme recover`: a node whose directory is damaged starts anew and gets everything from its peers.
-///
-/// The directory is checked, then the cluster is asked, and only then is the directory changed.
 import ArgumentParser
 import Client
 import ClusterTools
 import Server
 
+/// `mneme recover`: a node whose directory is damaged starts anew and gets everything from its peers.
+///
+/// The directory is checked, then the cluster is asked, and only then is the directory changed.
 struct RecoverCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "recover",

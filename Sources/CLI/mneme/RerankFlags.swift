@@ -1,7 +1,7 @@
-/// The flags of `mneme serve` that concern the reranker.
 import ArgumentParser
 import Server
 
+/// The flags of `mneme serve` that concern the reranker.
 struct RerankFlags: ParsableArguments {
     private static let usual = RerankerChoice().options
 

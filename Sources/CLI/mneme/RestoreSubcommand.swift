@@ -1,4 +1,3 @@
-/// `mneme restore`: a new cluster from a backup, or from one data directory or a copy of it.
 import ArgumentParser
 import ClusterTools
 import Foundation
@@ -6,6 +5,7 @@ import JSON
 import RaftTCP
 import Server
 
+/// `mneme restore`: a new cluster from a backup, or from one data directory or a copy of it.
 struct RestoreSubcommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore",

@@ -1,4 +1,3 @@
-/// Joins the commands of v0.6.3, which have a parser of their own, to this executable.
 import ArgumentParser
 import ClusterTools
 import Foundation
@@ -8,6 +7,7 @@ import PersonalNode
 import Posix
 import Server
 
+/// Joins the commands of v0.6.3, which have a parser of their own, to this executable.
 enum SharedCommands {
     /// Entries for the help and the manual of `mneme`. They never run, because `take` comes first.
     static var entries: [any ParsableCommand.Type] {

@@ -1,4 +1,5 @@
-/// `mneme signers` and `mneme verify`, and the files of Ed25519 keys, which are those of `openssl genpkey`.
+// `mneme signers` and `mneme verify`, and the files of Ed25519 keys, which are those of `openssl genpkey`.
+
 import ArgumentParser
 import Client
 import ClusterTools
@@ -189,7 +190,8 @@ enum SigningKey {
         let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw ToolError("cannot make \(path): \(String(cString: strerror(errno)))") }
         let key: [UInt8] = (0..<Ed25519.keyBytes).map { _ in UInt8.random(in: .min ... .max) }
-        let (file, label) = (FileHandle(fileDescriptor: descriptor, closeOnDealloc: true), "PRIVATE KEY-----\n")
+        let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
+        let label = "PRIVATE KEY-----\n"
         try file.write(
             contentsOf: Data(
                 "-----BEGIN \(label)\(Data(privatePrefix + key).base64EncodedString())\n-----END \(label)".utf8))

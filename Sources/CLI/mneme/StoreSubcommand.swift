@@ -1,4 +1,3 @@
-/// `mneme store` writes one memory and prints the outcome.
 import ArgumentParser
 import Client
 import ClusterTools
@@ -7,6 +6,7 @@ import JSON
 import Posix
 import TextFormats
 
+/// `mneme store` writes one memory and prints the outcome.
 struct StoreSubcommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "store",

@@ -1,10 +1,10 @@
-/// `mneme sync` exchanges memories once between a cluster and a database file of v0.6.3.
 import ArgumentParser
 import Client
 import ClusterTools
 import Import
 import Posix
 
+/// `mneme sync` exchanges memories once between a cluster and a database file of v0.6.3.
 struct SyncCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "sync",

@@ -1,6 +1,3 @@
-/// `mneme sync-daemon` keeps a cluster in step with running nodes of v0.6.3.
-///
-/// Its flags are those of v0.6.3, so here `--api-key` is the key for the peers.
 import ArgumentParser
 import Client
 import ClusterTools
@@ -8,6 +5,9 @@ import Foundation
 import Import
 import Posix
 
+/// `mneme sync-daemon` keeps a cluster in step with running nodes of v0.6.3.
+///
+/// Its flags are those of v0.6.3, so here `--api-key` is the key for the peers.
 struct SyncDaemonCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "sync-daemon",

@@ -1,7 +1,7 @@
-/// The flags of `mneme serve` that say who may connect, and how.
 import ArgumentParser
 import Server
 
+/// The flags of `mneme serve` that say who may connect, and how.
 struct TransportFlags: ParsableArguments {
     @Option(help: ArgumentHelp("Speak TLS to nodes and clients with ca.crt, tls.crt and tls.key.", valueName: "dir"))
     var certs: String?

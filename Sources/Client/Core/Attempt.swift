@@ -1,6 +1,6 @@
-/// What became of one request to one endpoint. Only an answer of Mneme counts as an answer.
 import NIOCore
 
+/// What became of one request to one endpoint. Only an answer of Mneme counts as an answer.
 enum Attempt: Sendable {
     case answered(HTTPResponse)
     /// `isLasting` says that asking there again at once is pointless.

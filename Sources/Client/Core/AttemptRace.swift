@@ -1,9 +1,9 @@
+import NIOCore
+
 /// The attempts of one call that are under way, and what those that failed have shown.
 ///
 /// An attempt that has had its share of the time is not given up, because its node may only be slow. The next one runs
 /// beside it and the first answer wins. The others end by their own timeouts.
-import NIOCore
-
 struct AttemptRace: Sendable {
     typealias Winner = (index: Int, response: HTTPResponse)
 
@@ -49,7 +49,8 @@ struct AttemptRace: Sendable {
     /// - Returns: nil when the time has passed first, or the attempt at `awaited` has failed.
     mutating func wait(milliseconds: Int64, for awaited: Int? = nil) async throws(ClientError) -> Winner? {
         waits += 1
-        let (number, continuation) = (waits, events.continuation)
+        let number = waits
+        let continuation = events.continuation
         let alarm = eventLoop.scheduleTask(in: .milliseconds(milliseconds)) {
             _ = continuation.yield(.alarm(number: number))
         }

@@ -1,7 +1,8 @@
-/// Why a request did not get its answer.
-///
-/// The error describes the whole call, across all nodes tried. If a write may have taken effect, the error must say so,
-/// because the caller then cannot safely repeat it.
+// Why a request did not get its answer.
+//
+// The error describes the whole call, across all nodes tried. If a write may have taken effect, the error must say so,
+// because the caller then cannot safely repeat it.
+
 import JSON
 
 /// What one endpoint said or did, for the error that lists them all.

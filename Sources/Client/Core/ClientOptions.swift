@@ -1,7 +1,6 @@
-/// A client's timeouts and identity, which are fixed when the client is created.
-
 import Foundation
 
+/// A client's timeouts and identity, which are fixed when the client is created.
 public struct ClientOptions: Hashable, Sendable {
     public static let keyVariable = "MNEME_API_KEY"
     public static var environmentKey: String? { getenv(keyVariable).map { String(cString: $0) } }

@@ -1,8 +1,9 @@
+import NIOCore
+
 /// A request as bytes: built once, sent as often as needed.
 ///
 /// A value must never break out of its header line, or it could inject headers of its own.
-import NIOCore
-
+///
 /// One HTTP/1.1 request, independent of the node it goes to.
 public struct ClientRequest: Hashable, Sendable {
     public struct Header: Hashable, Sendable {

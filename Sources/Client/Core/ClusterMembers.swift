@@ -1,4 +1,5 @@
-/// Who belongs to the cluster, and how a change of that went: the answers of `/cluster/v1/members` and its relatives.
+// Who belongs to the cluster, and how a change of that went: the answers of `/cluster/v1/members` and its relatives.
+
 import JSON
 
 public struct ClusterMember: Hashable, Sendable {

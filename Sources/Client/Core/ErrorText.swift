@@ -1,10 +1,10 @@
+import JSON
+import NIOCore
+
 /// Extracts the message from a node's error response.
 ///
 /// The body may be a JSON envelope, plain text or empty. Nothing here throws, so that an unreadable body cannot hide
 /// the original error.
-import JSON
-import NIOCore
-
 enum ErrorText {
     /// At most this many characters of a plain-text body are shown.
     private static let textCharactersMax = 400

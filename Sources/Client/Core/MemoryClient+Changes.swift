@@ -1,4 +1,5 @@
-/// Typed calls that change a memory which exists, or link it to another.
+// Typed calls that change a memory which exists, or link it to another.
+
 import JSON
 
 /// A field that is nil stays as it is.
@@ -18,8 +19,15 @@ public struct UpdateRequest: Hashable, Sendable {
         tags: [String]? = nil, priority: Int? = nil, confidence: Double? = nil, expiresAt: String? = nil,
         metadata: JSONObject? = nil
     ) {
-        (self.title, self.content, self.tier, self.namespace, self.tags) = (title, content, tier, namespace, tags)
-        (self.priority, self.confidence, self.expiresAt, self.metadata) = (priority, confidence, expiresAt, metadata)
+        self.title = title
+        self.content = content
+        self.tier = tier
+        self.namespace = namespace
+        self.tags = tags
+        self.priority = priority
+        self.confidence = confidence
+        self.expiresAt = expiresAt
+        self.metadata = metadata
     }
 
     fileprivate var body: JSONObject {

@@ -1,6 +1,6 @@
-/// The calls about the cluster itself: its members and its leader.
 import JSON
 
+/// The calls about the cluster itself: its members and its leader.
 extension MemoryClient {
     /// Who belongs to the cluster, as one node knows it; match and lag are the leader's to know.
     /// - Parameter fromLeader: asks the node that leads, when it is one of the endpoints.

@@ -1,6 +1,6 @@
-/// Routes whose answers are shown as they come: keys, signers and the audit.
 import JSON
 
+/// Routes whose answers are shown as they come: keys, signers and the audit.
 extension MemoryClient {
     /// A write goes under a fresh idempotency key, so it takes effect once however many nodes are tried.
     public func document(

@@ -1,6 +1,7 @@
-/// Typed calls for memories, search and recall.
-///
-/// They build requests and decode answers; the client's fail-over chooses the node.
+// Typed calls for memories, search and recall.
+//
+// They build requests and decode answers; the client's fail-over chooses the node.
+
 import JSON
 
 /// Filters shared by list and search; nil leaves one out.

@@ -1,9 +1,9 @@
+import JSON
+
 /// Sends changes of the cluster, which have no idempotency key.
 ///
 /// A change that a node may have made is never sent again. So it goes only to a node that has just answered a harmless
 /// question: a frozen one would carry it out whenever it wakes up.
-import JSON
-
 extension MemoryClient {
     /// A node decides about a change for up to ten seconds before it begins to wait for the end.
     private static let decisionMilliseconds: Int64 = 12_000

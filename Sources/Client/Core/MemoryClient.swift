@@ -1,10 +1,10 @@
+import NIOCore
+import NIOPosix
+
 /// A client of a whole cluster: asks one node and goes to the next by itself.
 ///
 /// The client keeps one connection per endpoint and remembers which endpoint worked last. It never repeats a write that
 /// has no idempotency key, because the write could take effect twice.
-import NIOCore
-import NIOPosix
-
 public actor MemoryClient {
     public nonisolated let endpoints: [Endpoint]
     public nonisolated let options: ClientOptions

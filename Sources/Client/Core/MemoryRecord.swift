@@ -1,8 +1,8 @@
+import JSON
+
 /// A memory as a node printed it.
 ///
 /// Unknown fields are kept, so that `--json` can pass them on.
-import JSON
-
 public struct MemoryRecord: Hashable, Sendable {
     public var fields: JSONObject
 

@@ -1,6 +1,6 @@
-/// One node's own account of itself: `GET /cluster/v1/status`.
 import JSON
 
+/// One node's own account of itself: `GET /cluster/v1/status`.
 public struct NodeReport: Hashable, Sendable {
     public struct Peer: Hashable, Sendable {
         public var id: UInt64

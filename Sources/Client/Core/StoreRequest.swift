@@ -1,8 +1,8 @@
+import JSON
+
 /// What a caller wants stored, and what a node answered.
 ///
 /// Validation is left to the node, whose error names the field and its limit.
-import JSON
-
 public struct StoreRequest: Hashable, Sendable {
     public var title: String
     public var content: String

@@ -1,6 +1,6 @@
-/// The W3C trace context of a call, which a node writes into its log beside the log index of the call.
 import Foundation
 
+/// The W3C trace context of a call, which a node writes into its log beside the log index of the call.
 public struct TraceHeaders: Hashable, Sendable {
     /// Calls inside `TraceHeaders.$current.withValue(trace) { … }` carry it, to every node that they try.
     @TaskLocal public static var current: TraceHeaders?

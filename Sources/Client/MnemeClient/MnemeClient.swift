@@ -1,9 +1,9 @@
-/// The one module that a program in another package imports; `docs/client.md` lists the names that stay.
-///
-/// With the trait `TLS` this target depends on the target of that name, which is all that `https` endpoints need.
 @_exported import Client
 @_exported import JSON
 
+/// The one module that a program in another package imports; `docs/client.md` lists the names that stay.
+///
+/// With the trait `TLS` this target depends on the target of that name, which is all that `https` endpoints need.
 extension MemoryClient {
     /// Makes no connection yet.
     /// - Parameters:

@@ -2,14 +2,14 @@
 ///
 /// It is NFKC as of the day of training, with controls dropped and all kinds of white space made blanks. The runs are
 /// the keys of a double-array trie in the layout of darts-clone; its values point into a list of strings that end in 0.
-
 struct CharacterMap: Sendable {
     private let units: [UInt32]
     private let replacements: [UInt8]
 
     /// - Parameter bytes: the length of the trie in four bytes, the trie, the strings.
     init?(_ bytes: ArraySlice<UInt8>) {
-        let (trieByteCount, rest) = (Int(bytes.littleEndianWord), bytes.dropFirst(4))
+        let trieByteCount = Int(bytes.littleEndianWord)
+        let rest = bytes.dropFirst(4)
         guard trieByteCount >= 4, trieByteCount <= rest.count else { return nil }
         units = (0..<trieByteCount / 4).map { rest.dropFirst(4 * $0).littleEndianWord }
         replacements = Array(rest.dropFirst(trieByteCount))

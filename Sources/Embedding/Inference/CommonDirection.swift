@@ -3,7 +3,6 @@
 /// e5 gives any two texts a cosine of 0.7 or more. Recall weighs cosines against words, and the check for duplicates has
 /// a threshold, so both need a low cosine for texts that have nothing to do with each other. Subtracting most of the mean
 /// vector of a few unrelated texts gives that.
-
 struct CommonDirection: Sendable {
     // Stored vectors depend on both constants. Whoever changes one must give the models that use them new tags.
 

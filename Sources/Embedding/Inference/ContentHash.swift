@@ -1,6 +1,6 @@
-/// SHA-256 of a run of bytes, through the system's libcrypto.
 import COpenSSL
 
+/// SHA-256 of a run of bytes, through the system's libcrypto.
 struct ContentHash: Hashable, Sendable {
     private var words: (UInt64, UInt64, UInt64, UInt64)
 

@@ -1,7 +1,8 @@
-/// The forward pass, which turns token ids into a vector for each text.
-///
-/// It allocates nothing. Only attention mixes tokens, and it runs text by text, so a text's vector has the same bits
-/// whichever other texts share the pass.
+// The forward pass, which turns token ids into a vector for each text.
+//
+// It allocates nothing. Only attention mixes tokens, and it runs text by text, so a text's vector has the same bits
+// whichever other texts share the pass.
+
 import CTensorKernels
 
 /// What one pass writes on the way, for up to `tokensMax` tokens. Belongs to one thread at a time.

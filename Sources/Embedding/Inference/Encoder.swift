@@ -1,10 +1,10 @@
+import CTensorKernels
+
 /// The weights of a BERT, laid out for the kernels, with any number of layers and of words.
 ///
 /// Matrices are copied into a packed layout, as floats or rounded to 8 bits; word vectors are read in place from the
 /// mapped file. Nothing changes after `init`, so threads can share a model. A file whose tensors differ from the
 /// architecture is refused.
-import CTensorKernels
-
 final class Encoder: @unchecked Sendable {
     // Sendable: every property is `let`; the memory behind the pointers is written in `init` only, before anyone else can
     // see the object, and lives as long as `file` and `arena`, which the object holds.
@@ -151,7 +151,8 @@ private struct EncoderLoader {
     func positions() throws(EmbeddingError) -> UnsafePointer<Float> {
         let positions = try tensor("embeddings.position_embeddings.weight", [family.firstPosition + 512, width])
         let segments = try tensor("embeddings.token_type_embeddings.weight", [family.segmentCount, width])
-        let (first, lastSegment) = (family.firstPosition * width, (family.segmentCount - 1) * width)
+        let first = family.firstPosition * width
+        let lastSegment = (family.segmentCount - 1) * width
         let count = Encoder.positionCount * width
         let sums = arena.take(2 * count)
         for index in 0..<count {
@@ -163,7 +164,8 @@ private struct EncoderLoader {
 
     /// Matrices of the file under each other, each with `outputs` rows.
     private func linear(_ names: [String], outputs: Int, inputs: Int) throws(EmbeddingError) -> Encoder.Linear {
-        var (weights, bias) = ([Float](), [Float]())
+        var weights = [Float]()
+        var bias = [Float]()
         for name in names {
             weights += try tensor("\(name).weight", [outputs, inputs])
             bias += try tensor("\(name).bias", [outputs])

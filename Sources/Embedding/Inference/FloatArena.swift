@@ -1,14 +1,8 @@
+import Glibc
+
 /// One aligned allocation that is handed out piece by piece, once.
 ///
 /// The pieces never overlap, and together they must fit the capacity chosen at the start.
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
-
 final class FloatArena {
     /// Every piece begins on a cache line.
     private static let pieceAlignment = 64 / MemoryLayout<Float>.stride
@@ -25,11 +19,9 @@ final class FloatArena {
         let isLarge = byteCount >= FloatArena.hugePage
         let memory = UnsafeMutableRawPointer.allocate(
             byteCount: byteCount, alignment: isLarge ? FloatArena.hugePage : 64)
-        #if os(Linux)
         // A product streams through all weights: with small pages every fourth kilobyte would cost a walk of the page
         // table. Only advice: a kernel that refuses it changes nothing but the speed.
         if isLarge { _ = madvise(memory, byteCount, MADV_HUGEPAGE) }
-        #endif
         start = memory.bindMemory(to: Float.self, capacity: count)
         start.initialize(repeating: 0, count: count)
     }

@@ -1,16 +1,9 @@
+import CTensorKernels
+import Glibc
+
 /// Which implementation of the kernels computes.
 ///
 /// Only implementations that this processor can run are offered.
-import CTensorKernels
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
-
 struct Kernels {
     let table: mneme_kernels
 

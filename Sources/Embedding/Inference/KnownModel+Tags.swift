@@ -1,5 +1,4 @@
 /// How a cluster names the known models: by the tags that stand with their vectors.
-
 extension KnownModel {
     public static let embedders = all.filter { $0.role == .embedder }
 

@@ -1,7 +1,6 @@
 /// The models that have a name here: where each is published, and which files it is made of.
 ///
 /// Every file is pinned by size and SHA-256, so it does not matter who served or copied it.
-
 public struct KnownModel: Hashable, Sendable {
     public enum Role: String, Sendable {
         /// Turns a text into a vector.

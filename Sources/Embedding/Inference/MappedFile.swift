@@ -1,15 +1,9 @@
+import Glibc
+
 /// A file in memory, read-only and by mapping, so that several nodes on one machine share one copy of the model.
 ///
 /// A file that shrinks under a mapping kills the process, so the model must not be overwritten while a node runs.
 /// `mneme model fetch` replaces it by renaming.
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
-
 final class MappedFile: @unchecked Sendable {
     // Sendable: both properties are `let`, and nobody writes to the pages; `deinit` runs when nobody holds the file.
     let path: String

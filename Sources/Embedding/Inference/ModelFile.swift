@@ -1,9 +1,9 @@
+import JSON
+
 /// The tensors of a safetensors file: eight bytes of header length, a JSON header, then the numbers.
 ///
 /// Everything that the header claims is checked, so that a truncated or crafted file causes an error and never a
 /// pointer outside the mapping.
-import JSON
-
 struct ModelFile: Sendable {
     /// Far above a real header (11 KB for this model), far below what would hurt to parse.
     static let headerByteCountMax = 1 << 20

@@ -1,13 +1,7 @@
+import Glibc
+
 /// Where a person's models are kept. A folder holds the files of one model under their own names and nothing else is
 /// recorded, so it can be filled by hand.
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
-
 public struct ModelFolders: Sendable {
     /// `mneme` in the user's cache directory.
     private let root: String?
@@ -21,7 +15,8 @@ public struct ModelFolders: Sendable {
     /// - Returns: nil without `HOME` and `XDG_CACHE_HOME`.
     public func folder(of model: KnownModel) -> String? {
         guard let root else { return nil }
-        let (named, plain) = ("\(root)/models/\(model.name)", "\(root)/model")
+        let named = "\(root)/models/\(model.name)"
+        let plain = "\(root)/model"
         guard model == .defaultEmbedder else { return named }
         return ModelFolders.hasWeights(named) && !ModelFolders.hasWeights(plain) ? named : plain
     }

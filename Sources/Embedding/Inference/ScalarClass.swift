@@ -2,7 +2,6 @@
 ///
 /// The rules are those of the tokeniser that the model was trained with, and do not depend on the locale. The tests
 /// compare the two for every Unicode character.
-
 enum ScalarClass {
     /// Control and format characters, NUL, the replacement character.
     case ignored

@@ -2,7 +2,6 @@
 ///
 /// A text is normalised, and then cut into the pieces whose scores have the highest sum. A literal "<s>" in a text stays
 /// text. Only as much is read as can have a part in the tokens that the model takes.
-
 final class SentencePiece: Tokenizer {
     /// The model numbers its special tokens in its own way, and every other piece one higher than the file does.
     private enum ID {
@@ -34,7 +33,8 @@ final class SentencePiece: Tokenizer {
     init(model: [UInt8], file: String) throws(EmbeddingError) {
         let damaged = EmbeddingError(file: file, message: "is no SentencePiece model")
         guard let fields = ProtobufField.all(in: model[...]) else { throw damaged }
-        var (trie, scores) = (TokenTrie(), [Float(0)])
+        var trie = TokenTrie()
+        var scores = [Float(0)]
         for field in fields where field.number == 1 {
             guard let parts = ProtobufField.all(in: field.bytes), let text = parts.first(where: { $0.number == 1 })
             else { throw damaged }
@@ -107,7 +107,8 @@ private struct ProtobufField {
 
     /// - Returns: nil if the bytes are no message.
     static func all(in message: ArraySlice<UInt8>) -> [ProtobufField]? {
-        var (rest, fields) = (message, [ProtobufField]())
+        var rest = message
+        var fields = [ProtobufField]()
         while !rest.isEmpty {
             guard let key = takeNumber(&rest) else { return nil }
             let count: Int? =

@@ -1,10 +1,10 @@
-/// Turns texts into unit vectors with a small transformer.
-///
-/// A call computes on its caller's thread and starts no other, so the caller controls parallelism. Different models
-/// must have different tags, because their vectors cannot be compared.
-///
-/// The products are in 8-bit integers where the processor has instructions for that. The tag is the same with all
-/// kernels, because their vectors are all close to those of floats (`IntegerParityTests`).
+// Turns texts into unit vectors with a small transformer.
+//
+// A call computes on its caller's thread and starts no other, so the caller controls parallelism. Different models
+// must have different tags, because their vectors cannot be compared.
+//
+// The products are in 8-bit integers where the processor has instructions for that. The tag is the same with all
+// kernels, because their vectors are all close to those of floats (`IntegerParityTests`).
 
 /// Text in, token ids out, between the model's first and last token.
 protocol Tokenizer: Sendable {

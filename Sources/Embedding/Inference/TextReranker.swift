@@ -1,18 +1,11 @@
+import CTensorKernels
+import Glibc
+
 /// Reads a question and a text together and says how well the text answers: a cross-encoder.
 ///
 /// The network is the embedder's, with one output on top of the first token. It runs for every candidate of a recall,
 /// and a logit is used once, so it takes the coarse integer kernels. A call computes on its caller's thread and starts
 /// no other.
-import CTensorKernels
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
-
 public final class TextReranker: Sendable {
     /// A longer question is cut, special tokens included, so that it leaves room for the text.
     static let questionTokensMax = 64

@@ -2,7 +2,6 @@
 /// so that the longest matching piece is found in one walk.
 ///
 /// Characters are compared by scalar value, because Swift's strings would treat equivalent characters as equal.
-
 struct TokenTrie: Sendable {
     enum Root: Int32 {
         case beginning = 0

@@ -2,7 +2,6 @@
 ///
 /// A literal "[SEP]" in a text stays text and never becomes the special token. At most `WordPiece.byteCountMax` bytes
 /// are read, which bounds the cost.
-
 final class WordPiece: Tokenizer {
     /// What the model takes, special tokens included; the rest of the text is cut off.
     static let tokensMax = 256

@@ -1,7 +1,7 @@
-/// Cuts a text into the words that WordPiece looks up: cleaned, without accents, in lower case, punctuation apart.
-///
-/// To bound its cost, the splitter reads character by character and keeps only enough of a word to know that it is too
-/// long (see `CanonicalDecomposition`).
+// Cuts a text into the words that WordPiece looks up: cleaned, without accents, in lower case, punctuation apart.
+//
+// To bound its cost, the splitter reads character by character and keeps only enough of a word to know that it is too
+// long (see `CanonicalDecomposition`).
 
 /// Takes the words, one after another.
 protocol WordSink {

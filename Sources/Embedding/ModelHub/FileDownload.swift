@@ -19,7 +19,8 @@ struct FileDownload {
     /// - Throws: `HubError`, or what the disk says. The bytes that have come stay in the file.
     func run() async throws {
         if try file.seekToEnd() > byteCount { try file.truncate(atOffset: 0) }
-        var (furthest, failures) = (try file.seekToEnd(), 0)
+        var furthest = try file.seekToEnd()
+        var failures = 0
         while try file.seekToEnd() < byteCount {
             do {
                 try await attempt()

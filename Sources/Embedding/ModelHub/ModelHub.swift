@@ -1,10 +1,10 @@
+import Embedding
+import Foundation
+
 /// Fetches the files of a model from huggingface.co, or from a mirror of it, into a folder.
 ///
 /// A file grows under another name, is checked against its pinned SHA-256 and then renamed. So a node never maps half a
 /// file, one that runs keeps the file it has, and nothing has to be believed of the server.
-import Embedding
-import Foundation
-
 public struct ModelHub: Sendable {
     struct Options: Sendable {
         /// Tries in a row that bring nothing new.

@@ -1,5 +1,5 @@
 /// A core shows this much of itself to the checks that compare several nodes (`jepsen-like/Checkers/Invariants`).
-
+///
 /// One node as the checker sees it. For a crashed node: what its disk holds.
 public struct ClusterView: Sendable {
     public var nodeID: NodeID

@@ -1,8 +1,8 @@
-/// Changes of membership, as values: what is asked, and which configuration comes next.
-///
-/// This code owns the rules that need no log and no clock. It must never let two configurations follow each other whose
-/// quorums do not intersect (invariant 11): a change of voters goes through a joint configuration, whatever its size
-/// (thesis §4.3).
+// Changes of membership, as values: what is asked, and which configuration comes next.
+//
+// This code owns the rules that need no log and no clock. It must never let two configurations follow each other whose
+// quorums do not intersect (invariant 11): a change of voters goes through a joint configuration, whatever its size
+// (thesis §4.3).
 
 /// What an operator asks for; all of it happens in one step or none.
 public struct MembershipChange: Hashable, Sendable {

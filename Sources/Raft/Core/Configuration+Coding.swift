@@ -1,14 +1,14 @@
-/// The bytes of a configuration, as carried by entries of kind `configuration` and by state machines, and of a change,
-/// as carried by proposals.
-///
-/// Layout, little-endian. Configuration: version (1 byte, 2) · feature level (UInt16) · used through (UInt64) · member
-/// count (UInt16) · members ascending · voter count (UInt16) · voters (UInt64 each, ascending) · outgoing count
-/// (UInt16) · outgoing voters. Member: id (UInt64) · incarnation (UInt64) · priority (UInt8) · flags (UInt8, bit 0
-/// joining) · replaces (UInt64, 0 for none) · address length (UInt16) · address (UTF-8).
-/// A configuration with an identity has version 3, and the identity (UInt64, not 0) at its end.
-/// One with skipped ids has version 4, and ends with the identity (0 for none) · range count (UInt16, not 0) · first and
-/// last id of each range (UInt64 each).
-/// The decoder must never accept bytes it would not itself have written.
+// The bytes of a configuration, as carried by entries of kind `configuration` and by state machines, and of a change,
+// as carried by proposals.
+//
+// Layout, little-endian. Configuration: version (1 byte, 2) · feature level (UInt16) · used through (UInt64) · member
+// count (UInt16) · members ascending · voter count (UInt16) · voters (UInt64 each, ascending) · outgoing count
+// (UInt16) · outgoing voters. Member: id (UInt64) · incarnation (UInt64) · priority (UInt8) · flags (UInt8, bit 0
+// joining) · replaces (UInt64, 0 for none) · address length (UInt16) · address (UTF-8).
+// A configuration with an identity has version 3, and the identity (UInt64, not 0) at its end.
+// One with skipped ids has version 4, and ends with the identity (0 for none) · range count (UInt16, not 0) · first and
+// last id of each range (UInt64 each).
+// The decoder must never accept bytes it would not itself have written.
 
 public struct ConfigurationDecodingError: Error, Hashable, Sendable, CustomStringConvertible {
     public var description: String

@@ -1,7 +1,7 @@
-/// The one place that knows what a majority is (catalogue bug 14), for elections, commits and read rounds alike.
-///
-/// This code owns quorum arithmetic over `Configuration`, joint (thesis §4.3) included. It must never see a log, a
-/// role, a clock.
+// The one place that knows what a majority is (catalogue bug 14), for elections, commits and read rounds alike.
+//
+// This code owns quorum arithmetic over `Configuration`, joint (thesis §4.3) included. It must never see a log, a
+// role, a clock.
 
 /// Where an election stands.
 public enum VoteOutcome: Hashable, Sendable {

@@ -3,7 +3,6 @@
 ///
 /// Every member is a voter, an outgoing voter, both, or else a learner, which receives everything and counts nowhere.
 /// A configuration must never be changed in place; a change makes a new value (`Configuration+Change`).
-
 public struct Configuration: Hashable, Sendable {
     /// Everybody, ascending by id, each id once.
     public private(set) var members: [Member]

@@ -1,6 +1,6 @@
-/// Little-endian writing and checked reading for `Configuration+Coding`; consensus has no other bytes of its own.
-///
-/// The reader must never read past the end, or allocate by a count it has not compared with its limit.
+// Little-endian writing and checked reading for `Configuration+Coding`; consensus has no other bytes of its own.
+//
+// The reader must never read past the end, or allocate by a count it has not compared with its limit.
 
 struct ConfigurationWriter {
     private(set) var bytes: [UInt8] = []

@@ -3,7 +3,6 @@
 /// The newest is in force, whether committed or not (thesis §4.1, catalogue bug 25); those before it are what a
 /// truncation goes back to, by as many as it removed (bugs 29, 31, 32). This code owns the list, and which of it is
 /// committed. The list must never be empty, or hold a configuration whose entry is no longer in the log.
-
 package struct ConfigurationHistory: Hashable, Sendable {
     /// Ascending by index. The first is the one as of the start or of the last snapshot, later the last one applied.
     package private(set) var items: [LoggedConfiguration]

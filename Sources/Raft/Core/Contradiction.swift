@@ -5,7 +5,6 @@
 /// must have. So a node that sees one was, or talks to one that was, put back from a copy, or lost what it had synced.
 ///
 /// The list must never hold a case that mere delay could explain; the node that finds one stops.
-
 public struct Contradiction: Hashable, Sendable, CustomStringConvertible {
     public enum Finding: Hashable, Sendable {
         /// The leader's log has another entry where this node's is committed.

@@ -1,6 +1,5 @@
 /// The few numbers of a core that change when something worth looking at happened: cheap enough to compare after every
 /// event of a simulated run, where a whole status would cost more than the step itself.
-
 public struct CoreGlance: Hashable, Sendable {
     public var role: Role
     public var term: Term

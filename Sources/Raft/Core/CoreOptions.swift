@@ -1,6 +1,5 @@
 /// Limits and timings of one core. Time is in ticks, sizes in bytes of `Entry.costBytes`; nothing is ever unlimited
 /// (invariant 13).
-
 public struct CoreOptions: Hashable, Sendable {
     /// Ticks between two heartbeats of a leader; at least 1.
     public var heartbeatTicks: Int

@@ -1,5 +1,4 @@
 /// A picture of one core for status pages, metrics and tests. A value: it does not follow the core.
-
 public struct CoreStatus: Hashable, Sendable {
     public struct Peer: Hashable, Sendable {
         public var peer: NodeID

@@ -1,7 +1,7 @@
-/// The two closed enums through which the core touches the world: what it hears (`Input`) and what it asks (`Effect`).
-///
-/// Storage is a message (etcd-io/raft's asynchronous storage writes, thesis §10.2.1): the core asks for persistence and
-/// hears of its completion by number; everything that must not leave before is held back inside the core until then.
+// The two closed enums through which the core touches the world: what it hears (`Input`) and what it asks (`Effect`).
+//
+// Storage is a message (etcd-io/raft's asynchronous storage writes, thesis §10.2.1): the core asks for persistence and
+// hears of its completion by number; everything that must not leave before is held back inside the core until then.
 
 /// What the core hears.
 public enum Input: Hashable, Sendable {

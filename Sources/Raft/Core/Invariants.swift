@@ -1,7 +1,7 @@
-/// The numbered safety invariants of consensus and the one way to demand them.
-///
-/// This code owns numbers and names (the same in every message, test and document) and the cheap check after each step.
-/// The checks must never be compiled out. A broken invariant stops the node; going on would spread the damage.
+// The numbered safety invariants of consensus and the one way to demand them.
+//
+// This code owns numbers and names (the same in every message, test and document) and the cheap check after each step.
+// The checks must never be compiled out. A broken invariant stops the node; going on would spread the damage.
 
 public enum Invariant: Int, CaseIterable, Sendable {
     case electionSafety = 1

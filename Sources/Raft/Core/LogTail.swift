@@ -3,7 +3,6 @@
 /// This code owns `base`, the term runs of every index after it, and an in-memory tail that is the log's own end, not a
 /// copy that could diverge. Everything not yet applied or not yet durable is always in the tail. The tail must never do
 /// work proportional to the log's length, or hold an index twice.
-
 public struct LogTail: Sendable {
     /// The log starts after this position.
     public private(set) var base: LogPosition

@@ -2,7 +2,6 @@
 ///
 /// This code owns the facts that outlive a process: where a node is reached, which data directory speaks for it, what
 /// it is to become. It must never hold what only a leader observes (that is `Progress`).
-
 public struct Member: Hashable, Sendable {
     /// More bytes than any host name and port has (RFC 1035 §2.3.4 allows 255 for the name).
     public static let addressBytesMax = 300

@@ -1,7 +1,7 @@
 /// What nodes say to each other. Closed: a message this version does not know is refused at decoding, never guessed.
 ///
 /// Messages must never know how they are framed or carried (see `Raft/Wire`).
-
+///
 /// One message with its sender, receiver and the sender's term.
 public struct Message: Hashable, Sendable {
     public var from: NodeID

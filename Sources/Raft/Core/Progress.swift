@@ -2,7 +2,6 @@
 ///
 /// This code owns match and next, the replication state, the in-flight window. It must never let `match` fall within a
 /// term (invariant 8), or wait for ever (catalogue bug 39: every window has a time-out).
-
 public struct Progress: Hashable, Sendable {
     public enum State: String, Sendable {
         /// Where the logs meet is unknown: one message at a time.

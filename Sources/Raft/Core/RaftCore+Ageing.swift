@@ -3,7 +3,6 @@
 ///
 /// Between two events of an exploration no time passes; every clock stands at "just now" or at "a whole election timeout
 /// ago". An event may say that one of them ran out (`age…`), and the next `tick` then does what the real one would.
-
 extension RaftCore {
     /// No time has passed since the last event; chance begins anew, and always draws the longest wait.
     package mutating func forgetElapsedTime() {

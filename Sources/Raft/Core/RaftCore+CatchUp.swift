@@ -1,8 +1,8 @@
-/// What a leader does by itself with its configuration while time passes: it measures how far learners are behind,
-/// makes voters of those who wait for it, and fills in what it learned of the members.
-///
-/// This code must never make a voter of a node that is far behind (catalogue bug 36) or silent, or hurry: everything
-/// here may wait for the next tick.
+// What a leader does by itself with its configuration while time passes: it measures how far learners are behind,
+// makes voters of those who wait for it, and fills in what it learned of the members.
+//
+// This code must never make a voter of a node that is far behind (catalogue bug 36) or silent, or hurry: everything
+// here may wait for the next tick.
 
 /// Rounds of catching up (thesis §4.2.1). A round ends when the peer has what the log held at its start; a peer that
 /// needs no longer than an election timeout for it would, as a voter, not hold up a commit for longer than that.

@@ -2,7 +2,6 @@
 ///
 /// This code owns role, leader, vote and the election timers. It must never let a vote or a term leave before it is
 /// durable, or let anyone but a voter stand.
-
 extension RaftCore {
     // MARK: Time
 

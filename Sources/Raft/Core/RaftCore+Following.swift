@@ -2,7 +2,6 @@
 ///
 /// This code owns `verified` and `acknowledged`. It must never cut the log without a real conflict (catalogue bug 11)
 /// or at or below the commit index (invariant 7), or acknowledge what is not on its disk (invariant 9).
-
 extension RaftCore {
     mutating func receiveHeartbeat(_ message: Message, _ heartbeat: Heartbeat) {
         guard acceptsLeader(message.from) else { return }

@@ -1,10 +1,10 @@
-/// Leases (thesis §6.4.1): a leader whose round of heartbeats was answered by a quorum reads without asking, for as
-/// long as every one of them has promised to help nobody else into office.
-///
-/// Both sides measure in monotonic time, never in ticks, which may come late and then in a bunch (catalogue bug 48):
-/// the leader from the moment it *sent* the round, its followers from the later moment they handled it. The leader's
-/// span is the shorter one, by the drift that clocks are allowed.
-/// This code owns the clock, the promise, the rounds. The safety of the log must never depend on them.
+// Leases (thesis §6.4.1): a leader whose round of heartbeats was answered by a quorum reads without asking, for as
+// long as every one of them has promised to help nobody else into office.
+//
+// Both sides measure in monotonic time, never in ticks, which may come late and then in a bunch (catalogue bug 48):
+// the leader from the moment it *sent* the round, its followers from the later moment they handled it. The leader's
+// span is the shorter one, by the drift that clocks are allowed.
+// This code owns the clock, the promise, the rounds. The safety of the log must never depend on them.
 
 struct LeaseRound: Hashable, Sendable {
     var round: UInt64

@@ -3,7 +3,6 @@
 /// This code owns the configuration history, as entries come and go. It must never append a configuration before an
 /// entry of the own term is committed (the 2015 barrier, catalogue bug 24) or before the one in force is (invariant 11,
 /// bug 26).
-
 extension RaftCore {
     // MARK: The log's configurations
 

@@ -2,7 +2,6 @@
 ///
 /// This code must never stop the process for anything a network can deliver. Messages that no correct member sends are
 /// dropped and counted, and told as a `Contradiction` when they prove that some disk is older than it was.
-
 extension RaftCore {
     /// Terms and indexes beyond this cannot be reached in practice; refusing them keeps arithmetic from overflowing.
     static let numberMax: UInt64 = 1 << 62

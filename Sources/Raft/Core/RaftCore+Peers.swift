@@ -1,7 +1,7 @@
-/// The leader's list of peers as members come and go.
-///
-/// This code owns the list of peers and the farewell of those who left. It must never count a departing peer anywhere,
-/// or keep one for ever.
+// The leader's list of peers as members come and go.
+//
+// This code owns the list of peers and the farewell of those who left. It must never count a departing peer anywhere,
+// or keep one for ever.
 
 /// The end of a peer's membership. It goes on receiving entries until it knows that it was removed, because a node that
 /// does not know goes on asking for votes (catalogue bug 34).

@@ -1,7 +1,7 @@
-/// Storage as messages: what is to be written, what was, and which messages wait for it.
-///
-/// This code owns the staged write of the current step, the list of pending writes, held messages, `durableIndex`. It
-/// must never count a write for entries that were replaced after it was asked for (catalogue bug 17).
+// Storage as messages: what is to be written, what was, and which messages wait for it.
+//
+// This code owns the staged write of the current step, the list of pending writes, held messages, `durableIndex`. It
+// must never count a write for entries that were replaced after it was asked for (catalogue bug 17).
 
 /// What the current step wants durable; becomes one `PersistRequest` at its end.
 struct StagedWrite: Hashable, Sendable {

@@ -2,7 +2,6 @@
 ///
 /// This code must never propose anything twice (catalogue bug 70). A refusal is a promise that nothing was appended;
 /// silence leaves the outcome open, and only the proposer's own apply closes it.
-
 extension RaftCore {
     mutating func propose(_ proposals: [Proposal]) {
         guard !proposals.isEmpty else { return }

@@ -1,8 +1,8 @@
-/// Linearizable reads by ReadIndex (thesis §6.4): the leader proves that it still leads by one heartbeat round shared
-/// by all reads that wait, then answers with its commit index. Where a follower's question is that proof, no round is made.
-///
-/// This code owns the queues of reads. It must never answer before an entry of the own term is committed (catalogue
-/// bugs 45, 46), or with a round that began before the read came (invariant 10).
+// Linearizable reads by ReadIndex (thesis §6.4): the leader proves that it still leads by one heartbeat round shared
+// by all reads that wait, then answers with its commit index. Where a follower's question is that proof, no round is made.
+//
+// This code owns the queues of reads. It must never answer before an entry of the own term is committed (catalogue
+// bugs 45, 46), or with a round that began before the read came (invariant 10).
 
 /// A follower's question, standing for all reads that wait there.
 package struct RemoteRead: Hashable, Sendable {

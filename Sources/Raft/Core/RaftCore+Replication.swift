@@ -3,7 +3,6 @@
 /// This code owns `peers` and the leader's commit rule. It must never send entries that do not follow `previous`
 /// directly (catalogue bugs 12, 13), commit by counting an entry of another term (bug 10), or count anyone but voters
 /// (bug 15).
-
 extension RaftCore {
     // MARK: Time
 

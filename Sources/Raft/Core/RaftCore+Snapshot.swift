@@ -3,7 +3,6 @@
 ///
 /// This code must never move a state machine backwards (catalogue bugs 55, 56), or keep entries behind a snapshot that
 /// does not match them (bug 30, invariant 14).
-
 extension RaftCore {
     // MARK: Leader
 

@@ -1,9 +1,9 @@
-/// Handing over leadership (thesis §3.10): on request, to a voter of higher priority, or because this node is no good
-/// as a leader any more.
-///
-/// This code owns the transfer under way, its deadline (catalogue bug 40), and how often this node tries by itself. It
-/// must never take a proposal that the next leader might not have, or serve a read by lease in a term in which it told
-/// another node to stand (bug 47).
+// Handing over leadership (thesis §3.10): on request, to a voter of higher priority, or because this node is no good
+// as a leader any more.
+//
+// This code owns the transfer under way, its deadline (catalogue bug 40), and how often this node tries by itself. It
+// must never take a proposal that the next leader might not have, or serve a read by lease in a term in which it told
+// another node to stand (bug 47).
 
 package struct Transfer: Hashable, Sendable {
     package var target: NodeID

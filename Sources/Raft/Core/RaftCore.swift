@@ -7,7 +7,6 @@
 /// at most one durable write. Feeding many inputs at once therefore makes one write and one broadcast of them.
 ///
 /// What is marked `package` is read by the model checker. Only this module writes it.
-
 public struct RaftCore: Sendable {
     public let nodeID: NodeID
     public let options: CoreOptions

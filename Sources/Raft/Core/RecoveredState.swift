@@ -1,4 +1,4 @@
-/// What a node knows of its own past when it starts: the input of `RaftCore.init`.
+// What a node knows of its own past when it starts: the input of `RaftCore.init`.
 
 /// A stretch of the log whose entries all have `term`; it begins at `first` and ends before the next run.
 /// The whole log as runs is tiny, so the core knows the term of every index without reading the disk.

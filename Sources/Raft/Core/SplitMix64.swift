@@ -1,6 +1,5 @@
 /// The core's only source of chance: Steele, Lea and Flood's SplitMix64 (OOPSLA 2014), seeded from outside, so that one
 /// seed gives one run. Good enough to spread election timeouts; must never be used for secrets.
-
 public struct SplitMix64: RandomNumberGenerator, Hashable, Sendable {
     private var state: UInt64
 

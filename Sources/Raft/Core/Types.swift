@@ -1,7 +1,7 @@
-/// The plain values of consensus: node ids, terms, log positions, entries, hard state.
-///
-/// This code owns the vocabulary that every other room of Raft uses. It must never do I/O, read a clock, or look inside
-/// a payload.
+// The plain values of consensus: node ids, terms, log positions, entries, hard state.
+//
+// This code owns the vocabulary that every other room of Raft uses. It must never do I/O, read a clock, or look inside
+// a payload.
 
 /// Identity of a node, unique for ever within a cluster; an id is never reused after its data directory is gone.
 public struct NodeID: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible {

@@ -1,10 +1,9 @@
+import Glibc
+
 /// Keeps nodes from starting on a directory while it is read, without writing anything there.
 ///
 /// This code owns a shared lock on the file that a running node locks for itself. It must never create that file; a
 /// copy without it is nobody's.
-
-import Glibc
-
 public final class DirectoryHold: Sendable {
     private let descriptor: Int32
 

@@ -1,9 +1,8 @@
+import Glibc
+
 /// Puts a whole data directory aside under another name, for a node that is to begin anew.
 ///
 /// This code must never delete or change anything in the directory: it may hold the last copy of something.
-
-import Glibc
-
 public enum DirectorySetAside {
     /// More of them in one place is a matter for a person.
     static let numberMax = 999
@@ -46,7 +45,9 @@ public enum DirectorySetAside {
     private static func isTied(_ path: String) -> Bool { parts.contains { isElsewhere("\(path)/\($0)", than: path) } }
 
     private static func isElsewhere(_ part: String, than path: String) -> Bool {
-        var (link, inner, outer) = (stat(), stat(), stat())
+        var link = stat()
+        var inner = stat()
+        var outer = stat()
         guard lstat(part, &link) == 0, stat(part, &inner) == 0, stat(path, &outer) == 0 else { return false }
         return link.st_mode & S_IFMT == S_IFLNK || inner.st_dev != outer.st_dev
     }
@@ -61,7 +62,8 @@ public enum DirectorySetAside {
         guard let name = free else { throw posixError(.rename, path: "\(path)/damaged-\(numberMax)", number: EEXIST) }
         try makeDirectory("\(path)/\(name)")
         for part in present {
-            let (source, target) = ("\(path)/\(part)", "\(path)/\(name)/\(part)")
+            let source = "\(path)/\(part)"
+            let target = "\(path)/\(name)/\(part)"
             if isElsewhere(source, than: path) || rename(source, target) != 0 {
                 try moveContent(of: source, into: name)
                 guard symlink("../\(part)/\(name)", target) == 0 else { throw posixError(.open, path: target) }
@@ -80,7 +82,8 @@ public enum DirectorySetAside {
         let names = try PosixDisk(path: part, access: .inspect).list(withDirectories: true)
             .filter { !$0.hasPrefix("damaged-") && !$0.hasPrefix(".") && $0 != "lost+found" }
         for name in names.sorted(by: { rank[$0, default: 1] < rank[$1, default: 1] }) {
-            let (source, target) = ("\(part)/\(name)", "\(part)/\(directory)/\(name)")
+            let source = "\(part)/\(name)"
+            let target = "\(part)/\(directory)/\(name)"
             guard rename(source, target) == 0 else { throw posixError(.rename, path: source) }
             try syncParent(of: target)
             try syncParent(of: source)

@@ -1,7 +1,7 @@
-/// The disk as the log and the snapshot store see it: one flat directory of files, with errors that name what failed.
-///
-/// `PosixDisk` is the real disk, and the simulator's `MemoryDisk` is the twin that can crash, tear, fail and fill up. A
-/// disk must never retry, hide or reinterpret an error; after a failed sync the caller stops the process (fsyncgate).
+// The disk as the log and the snapshot store see it: one flat directory of files, with errors that name what failed.
+//
+// `PosixDisk` is the real disk, and the simulator's `MemoryDisk` is the twin that can crash, tear, fail and fill up. A
+// disk must never retry, hide or reinterpret an error; after a failed sync the caller stops the process (fsyncgate).
 
 public struct DiskError: Error, Hashable, Sendable, CustomStringConvertible {
     public enum Operation: String, Sendable {

@@ -1,10 +1,9 @@
+import Glibc
+
 /// A real directory behind the `Disk` protocol.
 ///
 /// This code owns the directory's descriptor and, unless opened only to look, the lock that keeps a second process out.
 /// It must never touch anything outside its directory, retry, or hide an error.
-
-import Glibc
-
 public final class PosixDisk: Disk {
     public let path: String
     private let directory: Int32

@@ -1,11 +1,10 @@
+import Glibc
+import Synchronization
+
 /// One open file of a `PosixDisk`.
 ///
 /// This code owns the file descriptor. It must never retry anything but an interrupted call, or report less than the
 /// whole write.
-
-import Glibc
-import Synchronization
-
 final class PosixFile: DiskFile {
     let name: String
     private let path: String

@@ -1,20 +1,13 @@
-/// A lane on a thread of its own: for work that blocks (fsync, SQLite) and must not hold up an event loop.
-///
-/// This code owns one POSIX thread and its queue. Work is taken in batches: one lock and at most one wake-up for
-/// everything that piled up meanwhile. The lane must never run work inline, block in `submit`, or lose work that was
-/// submitted before `stop`. The queue itself has no limit; whoever submits bounds what it has under way, in bytes (see
-/// `Node`).
+// A lane on a thread of its own: for work that blocks (fsync, SQLite) and must not hold up an event loop.
+//
+// This code owns one POSIX thread and its queue. Work is taken in batches: one lock and at most one wake-up for
+// everything that piled up meanwhile. The lane must never run work inline, block in `submit`, or lose work that was
+// submitted before `stop`. The queue itself has no limit; whoever submits bounds what it has under way, in bytes (see
+// `Node`).
 
 import Dispatch
-import Synchronization
-
-#if canImport(Glibc)
 import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
+import Synchronization
 
 /// The thread could not be started.
 public struct ThreadLaneError: Error, Hashable, Sendable, CustomStringConvertible {
@@ -53,15 +46,9 @@ public final class ThreadLane: Lane {
     public init(name: String) throws(ThreadLaneError) {
         self.name = name
         let box = Unmanaged.passRetained(self)
-        #if canImport(Darwin)
-        var thread: pthread_t?
-        let status = pthread_create(&thread, nil, { ThreadLane.main($0) }, box.toOpaque())
-        let created = thread
-        #else
         var thread = pthread_t()
         let status = pthread_create(&thread, nil, { ThreadLane.main($0) }, box.toOpaque())
         let created: pthread_t? = thread
-        #endif
         guard status == 0, let created else {
             box.release()
             throw ThreadLaneError(name: name, errorNumber: status)
@@ -137,11 +124,6 @@ public final class ThreadLane: Lane {
         return nil
     }
 
-    #if canImport(Darwin)
-    private static func number(of thread: pthread_t) -> UInt { UInt(bitPattern: thread) }
-    private static func thread(_ number: UInt) -> pthread_t? { pthread_t(bitPattern: number) }
-    #else
     private static func number(of thread: pthread_t) -> UInt { UInt(thread) }
     private static func thread(_ number: UInt) -> pthread_t? { pthread_t(number) }
-    #endif
 }

@@ -1,7 +1,7 @@
-/// Little-endian fields in byte arrays, and the salted checksum over them.
-///
-/// This code owns the only places where the log's bytes become numbers. It must never read past what the caller has
-/// checked.
+// Little-endian fields in byte arrays, and the salted checksum over them.
+//
+// This code owns the only places where the log's bytes become numbers. It must never read past what the caller has
+// checked.
 
 import CChecksum
 import Glibc

@@ -43,7 +43,8 @@ struct DictionaryEncoder {
 
     private mutating func encode(onto output: inout [UInt8]) {
         let placeMax = input.count - Self.matchMarginBytes
-        var (written, place) = (0, 0)
+        var written = 0
+        var place = 0
         while place <= placeMax {
             var match = bestMatch(at: place)
             guard match.length >= Self.matchBytesMin else {

@@ -3,7 +3,6 @@
 /// its peers; the old id, whose votes may be lost, never comes back (catalogue bug 9).
 ///
 /// This code must never reuse an id, or delete what was there.
-
 public enum DirectoryRebuild {
     public struct Outcome: Hashable, Sendable {
         /// Where the old directory is now; nil when there was none (any more).

@@ -1,8 +1,8 @@
-/// The envelope around a command: LZ4 where it pays, raw where not. Made once at proposal; log, wire and catch-up carry it
-/// unopened.
-///
-/// This code owns the envelope's bytes: codec 1 · raw length 4 (little-endian) · data. It must never
-/// allocate by a length that a limit has not been compared with.
+// The envelope around a command: LZ4 where it pays, raw where not. Made once at proposal; log, wire and catch-up carry it
+// unopened.
+//
+// This code owns the envelope's bytes: codec 1 · raw length 4 (little-endian) · data. It must never
+// allocate by a length that a limit has not been compared with.
 
 import CLZ4
 

@@ -1,7 +1,6 @@
 /// What can go wrong with the log, in words that name file, byte offset and index.
 ///
 /// An error must never be shown without the place it happened at.
-
 public enum LogError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The disk refused an operation.
     case disk(DiskError)

@@ -1,7 +1,7 @@
-/// Where the live entries stand: stretches of a segment in which entry records follow each other without an overwrite.
-///
-/// This code owns the in-memory read index, one remembered position per some kilobytes. It must never point at an
-/// overwritten entry.
+// Where the live entries stand: stretches of a segment in which entry records follow each other without an overwrite.
+//
+// This code owns the in-memory read index, one remembered position per some kilobytes. It must never point at an
+// overwritten entry.
 
 struct LogExtent: Hashable, Sendable {
     struct Point: Hashable, Sendable {

@@ -2,7 +2,6 @@
 ///
 /// This code owns founding, the one moment at which an identity is drawn. It must never change an identity that a
 /// directory has; an id is used once for ever, and a directory that was wiped is not the node it was (catalogue bug 9).
-
 public struct LogIdentity: Hashable, Sendable, CustomStringConvertible {
     /// 16 bytes.
     public var clusterID: [UInt8]

@@ -1,7 +1,6 @@
 /// What `LogInspector` found: plain values, ready for JSON, and their rendering for people.
 ///
 /// A report must never contain payloads; an inspection may be sent to strangers.
-
 public struct LogInspection: Codable, Hashable, Sendable {
     public struct Identity: Codable, Hashable, Sendable {
         /// 32 hexadecimal digits.

@@ -2,7 +2,6 @@
 ///
 /// This code owns the walk over all segments, also over those that recovery would refuse. It must never write, lock, or
 /// judge by other rules than a start does: the verdict comes from `LogReplay` itself.
-
 public enum LogInspector {
     public enum Detail: Sendable, Comparable {
         case segments

@@ -2,7 +2,6 @@
 ///
 /// This code owns the only writes that recovery makes: zeroing the place of an interrupted batch and writing the last
 /// batch again. It must never make them before the whole log was verified.
-
 struct LogOpening {
     let disk: any Disk
     let identity: LogIdentity

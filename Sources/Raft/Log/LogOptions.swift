@@ -1,7 +1,6 @@
 /// Sizes of the log on disk, and its one source of randomness.
 ///
 /// This code owns the limits and the check that they fit together. It must never hold a default that means "unlimited".
-
 public struct LogOptions: Sendable {
     /// Size of every new segment file, header page included. A multiple of 4096.
     public var segmentBytes: Int

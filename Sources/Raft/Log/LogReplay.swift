@@ -1,8 +1,8 @@
-/// Replays the segments of a directory in memory, one after the other, and says where the log ends. Recovery and
-/// inspection both run on it, so that `inspect` shows exactly what a start would do.
-///
-/// This code owns the checks from segment to segment (sequence, chain, contiguity). It must never change a byte on
-/// disk.
+// Replays the segments of a directory in memory, one after the other, and says where the log ends. Recovery and
+// inspection both run on it, so that `inspect` shows exactly what a start would do.
+//
+// This code owns the checks from segment to segment (sequence, chain, contiguity). It must never change a byte on
+// disk.
 
 /// A segment file whose header page was read and verified.
 struct LoadedSegment {

@@ -1,8 +1,8 @@
-/// What the log holds, without the entries: base, terms, last index, hard state. The same steps serve the running log
-/// and recovery, so that what was written is read back by the rules it was written by.
-///
-/// This code owns the rules for what may follow what. It must never do I/O, or accept a step that breaks invariants 2,
-/// 3, 4 or 7.
+// What the log holds, without the entries: base, terms, last index, hard state. The same steps serve the running log
+// and recovery, so that what was written is read back by the rules it was written by.
+//
+// This code owns the rules for what may follow what. It must never do I/O, or accept a step that breaks invariants 2,
+// 3, 4 or 7.
 
 /// A step that no correct log contains.
 struct LogViolation: Error, Hashable, Sendable {

@@ -1,7 +1,7 @@
 /// The file `meta`, which says whose log a directory holds.
 ///
 /// The file `meta` must never be rewritten once it exists.
-
+///
 /// `meta`: magic 8 · version 4 · zero 4 · cluster 16 · node 8 · incarnation 8 · zero 12 · CRC32C 4.
 enum MetaFile {
     static let name = "meta"

@@ -1,7 +1,7 @@
-/// What a segment holds after its header: records. This file says what kinds there are and what their bytes are.
-///
-/// This code owns the record header and the record bodies. It must never interpret a body whose checksum was not
-/// verified.
+// What a segment holds after its header: records. This file says what kinds there are and what their bytes are.
+//
+// This code owns the record header and the record bodies. It must never interpret a body whose checksum was not
+// verified.
 
 /// Raw values are part of the disk format.
 enum RecordType: UInt8, Sendable, CaseIterable {

@@ -2,7 +2,6 @@
 ///
 /// This code owns the order of bytes inside a batch. It must never grow its buffer while encoding; the size is known
 /// before.
-
 struct RecordBatch {
     private(set) var records: [LogRecord] = []
     private(set) var storedBytes = 0

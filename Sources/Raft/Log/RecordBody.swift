@@ -1,6 +1,6 @@
-/// The bodies of records: entries, hard state, positions.
-///
-/// This code must never trust a count or a length before comparing it with the bytes there are.
+// The bodies of records: entries, hard state, positions.
+//
+// This code must never trust a count or a length before comparing it with the bytes there are.
 
 /// term 8 · hasVote 8 · vote 8 · commit 8.
 enum HardStateBody {

@@ -1,9 +1,9 @@
-/// What recovery concludes from what it sees where the valid records of a segment end. Data, not code: each row is one
-/// rule with its reason; the first row that matches decides; a test proves that every combination of facts has a row.
-///
-/// This code owns the line between "a write was interrupted" and "the disk lost something". It must never call damage
-/// torn that an interrupted write of this program cannot have made (Protocol-Aware Recovery, FAST'18, §3.3): a wrong
-/// "torn" drops an acknowledged entry, a wrong "corrupt" only costs a restart by hand.
+// What recovery concludes from what it sees where the valid records of a segment end. Data, not code: each row is one
+// rule with its reason; the first row that matches decides; a test proves that every combination of facts has a row.
+//
+// This code owns the line between "a write was interrupted" and "the disk lost something". It must never call damage
+// torn that an interrupted write of this program cannot have made (Protocol-Aware Recovery, FAST'18, §3.3): a wrong
+// "torn" drops an acknowledged entry, a wrong "corrupt" only costs a restart by hand.
 
 /// The observations.
 struct RecoveryFacts: Hashable, Sendable {

@@ -2,7 +2,6 @@
 ///
 /// The page must never change after the file was renamed into place. The page is the truth about a segment; the file
 /// name only repeats two of its fields for people (catalogue bug 65).
-
 struct SegmentHeader: Hashable, Sendable {
     /// Grows by one from segment to segment, without gaps.
     var sequence: UInt64

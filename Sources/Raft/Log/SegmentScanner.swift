@@ -1,7 +1,7 @@
-/// Reads one segment from its header to the first thing that is not a valid record, and describes what stands there.
-///
-/// This code tells valid records from everything else. It must never decide what an invalid one means (`RecoveryTable`
-/// does), or change a byte.
+// Reads one segment from its header to the first thing that is not a valid record, and describes what stands there.
+//
+// This code tells valid records from everything else. It must never decide what an invalid one means (`RecoveryTable`
+// does), or change a byte.
 
 struct ScannedRecord: Sendable {
     var offset: UInt64

@@ -1,12 +1,12 @@
+import Failpoint
+import Synchronization
+
 /// Makes segment files: zero-filled, prepared ahead of need, renamed into place only when complete.
 ///
 /// This code owns the files prepared: a spare, and the reserve by which votes and truncations still find room on a disk
 /// that somebody else has filled. It must never let a file with a segment's name exist before its header page is
 /// durable.
-
-import Failpoint
-import Synchronization
-
+///
 /// `prepareSpare` may run on another lane than the log's: the state behind it has its own lock.
 final class SegmentStore: Sendable {
     struct Prepared: Sendable {

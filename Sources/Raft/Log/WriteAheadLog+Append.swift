@@ -1,8 +1,8 @@
+import Failpoint
+
 /// Appending: requests become records, records become one write and one sync.
 ///
 /// This code must never report success before the sync that covers it, or go on after an error.
-import Failpoint
-
 extension WriteAheadLog {
     /// Makes all requests durable, in order, normally with one write and one sync (more when they exceed
     /// `batchBytesMax` or replace the whole log).

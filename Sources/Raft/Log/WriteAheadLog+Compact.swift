@@ -1,9 +1,9 @@
+import Failpoint
+
 /// Cutting the front of the log off once the state machine's checkpoint covers it.
 ///
 /// This code owns the removal of files. It must never remove one before the record that makes it superfluous is
 /// durable, or out of order: oldest first, each removal durable before the next (catalogue bugs 60, 64).
-import Failpoint
-
 extension WriteAheadLog {
     /// Moves the base to `position` and removes the segments that hold nothing beyond it. Doing it again is harmless.
     ///

@@ -1,7 +1,6 @@
 /// Reading entries back, for followers that lag and for the start of a node.
 ///
 /// This code must never return an entry whose checksum, index or place is wrong.
-
 extension WriteAheadLog {
     /// Entries `from`…`through`, cut after `bytesMax` bytes (`Entry.costBytes`); the first one is always included.
     ///

@@ -1,5 +1,4 @@
 /// Finds room before anything is written. An append that fails ends the log, but one that has not begun can wait.
-
 extension WriteAheadLog {
     /// A record's header and padding take at most this much.
     private static let recordFrameBytes = RecordHeader.encodedBytes + 8

@@ -1,7 +1,7 @@
-/// The durable log of one node: segmented, checksummed, chained. This file holds its state and how it is opened.
-///
-/// This code owns the directory. It must never go on after an error of a write or a sync (the kernel may have dropped
-/// the pages, catalogue bug 68), cut damage away that an interrupted write does not explain, or be used from two lanes.
+// The durable log of one node: segmented, checksummed, chained. This file holds its state and how it is opened.
+//
+// This code owns the directory. It must never go on after an error of a write or a sync (the kernel may have dropped
+// the pages, catalogue bug 68), cut damage away that an interrupted write does not explain, or be used from two lanes.
 
 /// What recovery found.
 public struct LogRecovery: Hashable, Sendable {

@@ -3,7 +3,6 @@
 ///
 /// This code must never run on anything but a copy of that node's directory, or go on with its identity: the old
 /// cluster may still be there.
-
 public struct ClusterRefounding {
     /// The new cluster gets this id.
     public var clusterID: [UInt8]

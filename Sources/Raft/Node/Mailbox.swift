@@ -52,7 +52,8 @@ final class Mailbox: Sendable {
         state.withLock { state in
             var batch = Batch()
             swap(&batch, &state.batch)
-            (state.wakePending, state.lateWakePending) = (false, false)
+            state.wakePending = false
+            state.lateWakePending = false
             return batch
         }
     }

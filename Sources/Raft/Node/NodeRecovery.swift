@@ -1,7 +1,7 @@
-/// Starts a node from what its disk holds: opens the log, compares it with the state machine, loads the tail.
-///
-/// This code owns the decision whether log and state machine belong together. It must never repair by guessing; where
-/// the two contradict each other the node refuses to start and says which index of which is wrong.
+// Starts a node from what its disk holds: opens the log, compares it with the state machine, loads the tail.
+//
+// This code owns the decision whether log and state machine belong together. It must never repair by guessing; where
+// the two contradict each other the node refuses to start and says which index of which is wrong.
 
 public struct RecoveredNode {
     public var wal: WriteAheadLog

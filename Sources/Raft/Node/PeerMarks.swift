@@ -1,13 +1,13 @@
-/// What this node demands of every other data directory: runs that must stand in its history.
-///
-/// Mostly that is the last run that this node met. Peers also tell each other what they demand, because a node that joined
-/// later, or was cut off, has met nothing by itself and would take an older copy for the real directory:
-///  1. n3 is put back from a copy. n1 and n2 have met it since, and turn it away.
-///  2. n4 joins, and hears of n3 for the first time. n3 finds n4, while n1 and n2 are out of its reach.
-///  3. With n3's vote and acknowledgements n4 would lead and commit, by promises that n3 has forgotten.
-///
-/// This code owns the file `peer-marks`. It must never drop a run before the directory has shown that it follows from
-/// it, or believe that it does because another node says so.
+// What this node demands of every other data directory: runs that must stand in its history.
+//
+// Mostly that is the last run that this node met. Peers also tell each other what they demand, because a node that joined
+// later, or was cut off, has met nothing by itself and would take an older copy for the real directory:
+//  1. n3 is put back from a copy. n1 and n2 have met it since, and turn it away.
+//  2. n4 joins, and hears of n3 for the first time. n3 finds n4, while n1 and n2 are out of its reach.
+//  3. With n3's vote and acknowledgements n4 would lead and commit, by promises that n3 has forgotten.
+//
+// This code owns the file `peer-marks`. It must never drop a run before the directory has shown that it follows from
+// it, or believe that it does because another node says so.
 
 /// A run of some data directory.
 public struct KnownRun: Hashable, Sendable {

@@ -27,7 +27,9 @@ struct QuietWatch {
         // An import or a large removal is few entries, but long ones.
         let isQuiet = entries <= entriesMax && busyNanoseconds <= intervalNanoseconds / 20
         quietIntervals = isQuiet ? quietIntervals + 1 : 0
-        (lookedNanoseconds, entries, busyNanoseconds) = (now, 0, 0)
+        lookedNanoseconds = now
+        entries = 0
+        busyNanoseconds = 0
         return quietIntervals >= Self.intervalsMin
     }
 

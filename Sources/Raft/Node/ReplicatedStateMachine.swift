@@ -1,7 +1,7 @@
-/// What consensus needs from the thing it replicates. Raft sees commands, outcomes and snapshots as bytes.
-///
-/// The protocol must never say what a command means. Apply must be deterministic: the same entries give the same bytes
-/// in every replicated table, the same outcomes and the same digest on every node.
+// What consensus needs from the thing it replicates. Raft sees commands, outcomes and snapshots as bytes.
+//
+// The protocol must never say what a command means. Apply must be deterministic: the same entries give the same bytes
+// in every replicated table, the same outcomes and the same digest on every node.
 
 public struct AppliedPosition: Hashable, Sendable {
     public var position: LogPosition

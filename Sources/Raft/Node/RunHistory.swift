@@ -1,8 +1,8 @@
-/// The runs of one data directory, by which an older copy of it is known: every start adds a number and a random mark, and
-/// the other nodes remember the last that they met.
-///
-/// This code owns the file `run-marks`. It must never let a run begin whose mark is not on the disk, or forget a run
-/// that a peer may remember while there is room for it.
+// The runs of one data directory, by which an older copy of it is known: every start adds a number and a random mark, and
+// the other nodes remember the last that they met.
+//
+// This code owns the file `run-marks`. It must never let a run begin whose mark is not on the disk, or forget a run
+// that a peer may remember while there is room for it.
 
 /// One run: the time between a start of a node's process and its end.
 public struct RunMark: Hashable, Sendable {

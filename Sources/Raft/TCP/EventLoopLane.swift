@@ -1,12 +1,11 @@
-/// The lane whose thread is a SwiftNIO event loop: the core runs here, beside the channels of its peers, so that a
-/// message costs no thread hop.
-///
-/// This lane must never run blocking work; that belongs on a `ThreadLane`.
-
 import NIOCore
 import NIOPosix
 import Raft
 
+/// The lane whose thread is a SwiftNIO event loop: the core runs here, beside the channels of its peers, so that a
+/// message costs no thread hop.
+///
+/// This lane must never run blocking work; that belongs on a `ThreadLane`.
 public final class EventLoopLane: Lane {
     public let eventLoop: any EventLoop
 

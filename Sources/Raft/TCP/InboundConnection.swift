@@ -1,13 +1,12 @@
+import NIOCore
+import Raft
+import TLS
+
 /// One accepted connection: hello first, then messages of that peer only.
 ///
 /// This code owns the decoder of its bytes and the batch of one read. It must never hold more of a stranger than one
 /// small frame, or continue after bytes that cannot be read: TCP delivered them in order, so the sender is wrong or not
 /// who it was.
-
-import NIOCore
-import Raft
-import TLS
-
 final class InboundConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
@@ -149,7 +148,8 @@ final class InboundConnection: ChannelInboundHandler {
             return close(context, because: reason)
         }
         guard let version = hello.commonVersion(core.options.protocolVersions) else {
-            let (theirs, ours) = (hello.versions.upperBound, core.options.protocolVersions.upperBound)
+            let theirs = hello.versions.upperBound
+            let ours = core.options.protocolVersions.upperBound
             refuse(.otherVersion, context: context, because: "\(WireError.protocolVersion(theirs: theirs, ours: ours))")
             return
         }

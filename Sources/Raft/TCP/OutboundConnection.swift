@@ -1,11 +1,10 @@
-/// The reading side of a dialled connection: one answer to the handshake, then nothing but its end.
-///
-/// This connection must never accept messages; peers send those over connections that they dial.
-
 import NIOCore
 import Raft
 import TLS
 
+/// The reading side of a dialled connection: one answer to the handshake, then nothing but its end.
+///
+/// This connection must never accept messages; peers send those over connections that they dial.
 final class OutboundConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 

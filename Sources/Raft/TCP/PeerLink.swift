@@ -1,14 +1,13 @@
-/// This node's connection to one peer: dialled, greeted, used for sending, and dialled again when it breaks.
-///
-/// This code owns its channel, the unwritten messages and the pauses between dials. It lives on the transport's event
-/// loop. It must never keep messages for a peer that is not connected, or hold more than `writeBufferBytesMax` bytes.
-
 import Logging
 import NIOCore
 import NIOPosix
 import Raft
 import TLS
 
+/// This node's connection to one peer: dialled, greeted, used for sending, and dialled again when it breaks.
+///
+/// This code owns its channel, the unwritten messages and the pauses between dials. It lives on the transport's event
+/// loop. It must never keep messages for a peer that is not connected, or hold more than `writeBufferBytesMax` bytes.
 final class PeerLink {
     private enum Phase {
         case idle

@@ -1,8 +1,8 @@
-/// Mutual TLS between nodes. A peer is known by the node number in its certificate and not by its address, so a node can
-/// move or stand behind a proxy, and cannot speak as another.
 import Raft
 import TLS
 
+/// Mutual TLS between nodes. A peer is known by the node number in its certificate and not by its address, so a node can
+/// move or stand behind a proxy, and cannot speak as another.
 public struct PeerSecurity: Sendable {
     public var context: TLSContext
     public var clusterName: String

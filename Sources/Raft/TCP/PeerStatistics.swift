@@ -1,7 +1,6 @@
-/// What happened between this node and one peer since the transport started, for metrics and for people.
-
 import Raft
 
+/// What happened between this node and one peer since the transport started, for metrics and for people.
 public struct PeerStatistics: Hashable, Sendable {
     public var node: NodeID
     public var address: PeerAddress

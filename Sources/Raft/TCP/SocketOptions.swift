@@ -1,20 +1,12 @@
+import Glibc
+import NIOCore
+import NIOPosix
+
 /// What every socket of the transport is set to, in one place.
 ///
 /// TCP_NODELAY: a lone small message must not wait for an acknowledgement (RFC 896). Keepalive: a peer that vanished
 /// without a word is noticed while nothing is sent (RFC 1122 §4.2.3.6). TCP_USER_TIMEOUT: and while something is
 /// (RFC 5482).
-
-import NIOCore
-import NIOPosix
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
-
 enum SocketOptions {
     private static let keepaliveIdleSeconds: ChannelOptions.Types.SocketOption.Value = 5
     private static let keepaliveIntervalSeconds: ChannelOptions.Types.SocketOption.Value = 2
@@ -30,14 +22,12 @@ enum SocketOptions {
             (.tcpOption(.tcp_nodelay), 1),
             (.socketOption(.so_keepalive), 1),
         ]
-        #if os(Linux)
         result += [
             (.tcpOption(.init(rawValue: TCP_KEEPIDLE)), keepaliveIdleSeconds),
             (.tcpOption(.init(rawValue: TCP_KEEPINTVL)), keepaliveIntervalSeconds),
             (.tcpOption(.init(rawValue: TCP_KEEPCNT)), keepaliveProbes),
             (.tcpOption(.init(rawValue: TCP_USER_TIMEOUT)), Option.Value(options.unacknowledgedTimeoutMilliseconds)),
         ]
-        #endif
         return result
     }
 

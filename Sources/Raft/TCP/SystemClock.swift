@@ -1,21 +1,13 @@
+import Glibc
+import NIOCore
+import Raft
+
 /// Real time: the machine's monotonic clock and, for people, its wall clock.
 ///
 /// The monotonic clock also counts while the machine is suspended: a leader that slept must see that its lease is over,
 /// and a follower that slept must not call what it read long ago fresh.
 ///
 /// Callers must never order anything by wall time.
-
-import NIOCore
-import Raft
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
-
 public final class SystemClock: Raft.Clock {
     private let timerLoop: any EventLoop
 
@@ -29,13 +21,8 @@ public final class SystemClock: Raft.Clock {
         return UInt64(time.tv_sec) * 1_000_000_000 + UInt64(time.tv_nsec)
     }
 
-    #if os(Linux)
     /// `CLOCK_MONOTONIC` of Linux stands still during suspend; this one does not (clock_gettime(2)).
     private static let monotonic = CLOCK_BOOTTIME
-    #else
-    /// On Darwin this one counts through sleep.
-    private static let monotonic = CLOCK_MONOTONIC
-    #endif
 
     public func wallNanoseconds() -> Int64 {
         var time = timespec()

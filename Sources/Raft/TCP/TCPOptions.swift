@@ -1,9 +1,8 @@
+import Raft
+
 /// Limits and time spans of the TCP transport, all with their unit in the name.
 ///
 /// The options must never be changed while a transport runs.
-
-import Raft
-
 public struct TCPOptions: Hashable, Sendable {
     /// Largest frame body accepted or sent. Must exceed the node's append and snapshot chunk limits.
     public var frameBytesMax: Int = Frame.defaultBodyBytesMax

@@ -1,3 +1,8 @@
+import Logging
+import NIOCore
+import Raft
+import Synchronization
+
 /// Messages between nodes over TCP: one connection per peer and direction, all on the event loop of the core.
 ///
 /// This node dials every peer to send to it and accepts a connection from every peer to hear from it. A message is sent
@@ -6,12 +11,6 @@
 /// This code owns the door between threads. Everything behind it (`TransportCore`) lives on one event loop, which the
 /// compiler checks through the loop-bound box. The transport must never block, grow without bound, or deliver a message
 /// that does not come from the peer it claims to come from.
-
-import Logging
-import NIOCore
-import Raft
-import Synchronization
-
 public final class TCPTransport: Transport {
     /// Messages sent from other threads, on their way to the loop.
     private struct Crossing {

@@ -1,12 +1,11 @@
+import NIOCore
+import Raft
+
 /// Whom this node is connected with: the peers it was told, those that told it of themselves, and those on their way out.
 ///
 /// This code owns the decision which links exist. It must never cut off a node in the moment it leaves the peers. It
 /// has to hear that it was removed, and a leader that still hands over to it, or counts it in a joint quorum, has to
 /// hear it.
-
-import NIOCore
-import Raft
-
 extension TransportCore {
     func updatePeers(_ next: [NodeID: PeerAddress]) {
         peers = next

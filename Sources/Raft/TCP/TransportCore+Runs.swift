@@ -1,12 +1,12 @@
-/// Tells apart the runs of nodes, so that a data directory that was put back from an older copy takes no part.
-///
-/// Whoever is dialled says which runs of the dialler it knows of. The dialler looks them up in its own history and, when one
-/// is not there, falls silent for good: it has forgotten votes and acknowledgements that others count on. A node sends only
-/// on connections that it dialled, so no message reaches a peer before. Its first word is what it knows of the others, so
-/// that who joins a cluster knows as much as the leader that takes it in.
-///
-/// This code owns that judgement, and the pause at the start in which all peers are asked before any is talked to. It
-/// must never talk again once this directory was found to be outdated.
+// Tells apart the runs of nodes, so that a data directory that was put back from an older copy takes no part.
+//
+// Whoever is dialled says which runs of the dialler it knows of. The dialler looks them up in its own history and, when one
+// is not there, falls silent for good: it has forgotten votes and acknowledgements that others count on. A node sends only
+// on connections that it dialled, so no message reaches a peer before. Its first word is what it knows of the others, so
+// that who joins a cluster knows as much as the leader that takes it in.
+//
+// This code owns that judgement, and the pause at the start in which all peers are asked before any is talked to. It
+// must never talk again once this directory was found to be outdated.
 
 import Logging
 import NIOCore

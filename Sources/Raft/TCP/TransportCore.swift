@@ -1,14 +1,13 @@
-/// The transport behind its door: the listening socket, the links to all peers and the connections from them.
-///
-/// This code knows who is connected. It is not Sendable: it lives on one event loop. It must never let a connection
-/// deliver messages before its handshake is done.
-
 import Logging
 import NIOCore
 import NIOPosix
 import Raft
 import TLS
 
+/// The transport behind its door: the listening socket, the links to all peers and the connections from them.
+///
+/// This code knows who is connected. It is not Sendable: it lives on one event loop. It must never let a connection
+/// deliver messages before its handshake is done.
 final class TransportCore {
     private enum Phase {
         case idle, running, stopped

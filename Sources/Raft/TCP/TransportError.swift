@@ -1,15 +1,7 @@
-/// Why the transport could not start, in words that say what to do.
-
+import Glibc
 import NIOCore
 
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
-
+/// Why the transport could not start, in words that say what to do.
 public enum TransportError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The 16-byte cluster id has another length.
     case clusterIDLength(bytes: Int)

@@ -1,7 +1,6 @@
 /// What each side of a handshake shows of its cluster besides the name, from protocol version 5 on.
 ///
 /// Both numbers are random, so a node of another cluster does not have them by accident. They are no secrets.
-
 public struct ClusterClaim: Hashable, Sendable {
     /// The committed identity of the speaker's cluster, or zero while it knows none.
     public var identity: UInt64

@@ -1,9 +1,8 @@
+import CChecksum
+
 /// The envelope of everything that travels between nodes: `length u32 · CRC32C u32 · body`, little-endian.
 ///
 /// This code owns the header and the checksum (CRC32C, RFC 3720 B.4). It must never look inside the body.
-
-import CChecksum
-
 public enum Frame {
     /// Length and checksum.
     public static let headerBytes = 8

@@ -3,7 +3,6 @@
 /// This code owns the bytes of at most one unfinished frame. Complete frames are handed out from the caller's memory
 /// without a copy. The decoder must never allocate because a header says so (memory grows only with bytes that
 /// arrived), or continue after an error: a stream that lied once has no trustworthy frame boundaries left.
-
 public struct FrameDecoder {
     /// Kept between frames only up to this size, so that one large frame does not hold memory for ever.
     private static let keptCapacityBytes = 1 << 18

@@ -1,9 +1,9 @@
-/// The first frame in each direction of a connection: who dials whom, in which cluster, in which protocol versions.
-///
-/// This code owns the control frames (hello, welcome, refusal, present). `PeerAdmission` decides whether a connection
-/// is taken. The layout of `Hello` up to and including the versions never changes, so that any two builds can at least
-/// tell each other that they differ; later versions add fields only at its end. The handshake must never authenticate
-/// (that is TLS's task), or tell a stranger the cluster's id.
+// The first frame in each direction of a connection: who dials whom, in which cluster, in which protocol versions.
+//
+// This code owns the control frames (hello, welcome, refusal, present). `PeerAdmission` decides whether a connection
+// is taken. The layout of `Hello` up to and including the versions never changes, so that any two builds can at least
+// tell each other that they differ; later versions add fields only at its end. The handshake must never authenticate
+// (that is TLS's task), or tell a stranger the cluster's id.
 
 /// What the dialler says first.
 public struct Hello: Hashable, Sendable {
@@ -263,7 +263,8 @@ extension ControlFrame {
             guard count <= PeerMarks.runsMax else { throw .invalidValue(field: "present.runs", value: UInt64(count)) }
             var runs: [KnownRun] = []
             for _ in 0..<count {
-                let (node, incarnation) = (try reader.uint64("present.node"), try reader.uint64("present.incarnation"))
+                let node = try reader.uint64("present.node")
+                let incarnation = try reader.uint64("present.incarnation")
                 runs.append(
                     KnownRun(node: NodeID(node), incarnation: incarnation, run: try reader.run("present.run")))
             }

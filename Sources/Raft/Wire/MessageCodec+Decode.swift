@@ -1,6 +1,5 @@
 /// Reading messages from bytes that may be anything. Every count is checked against the bytes that are left before
 /// memory for it is reserved, so a message never costs more memory than a small multiple of its own size.
-
 extension MessageCodec {
     /// Decodes one message, which must fill `bytes` exactly.
     ///

@@ -1,5 +1,4 @@
 /// Writing messages. Every field goes straight to its place; payloads are copied once, as a block.
-
 extension MessageCodec {
     /// Encodes a message into memory of exactly `encodedBytes(message, layout:)` bytes. What an older layout does not have
     /// is left out; it reads back as not told.

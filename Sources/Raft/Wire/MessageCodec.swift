@@ -3,7 +3,6 @@
 /// This code owns type numbers, sizes and field order. Fields are little-endian and of fixed width, so that the size is
 /// known before the first byte is written and payloads are copied once. The codec must never check what the core checks
 /// (contiguity, terms), accept two encodings of one value, or crash on any input.
-
 public enum MessageCodec {
     /// The newest layout of the messages below.
     public static let version: UInt8 = 5

@@ -6,7 +6,6 @@
 ///
 /// A final refusal must never rest on a configuration that is not committed. One that is only in force may be cut away
 /// again, and a node that was told "removed" stops for good.
-
 public struct PeerAdmission: Hashable, Sendable {
     private enum Kinship { case proven, unproven, foreign }
 

@@ -2,7 +2,6 @@
 ///
 /// Every read is checked against what is left before it happens and before anything is allocated. The reader must never
 /// trust a length, keep the pointer beyond the call it was made for, or crash whatever the bytes are.
-
 public struct WireReader {
     private let bytes: UnsafeRawBufferPointer
     private var offset = 0

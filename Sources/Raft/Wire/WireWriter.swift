@@ -2,7 +2,6 @@
 ///
 /// The writer must never grow, or write past the memory it was given: a size that was computed wrongly stops the
 /// process instead of corrupting it.
-
 public struct WireWriter {
     private let target: UnsafeMutableRawBufferPointer
     public private(set) var offset = 0

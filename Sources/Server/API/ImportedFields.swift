@@ -1,10 +1,10 @@
+import JSON
+import Operations
+
 /// Rows of files that people and their tools have written again: numbers with a point or in quotes, a tier in capitals.
 ///
 /// Another spelling of a value is accepted only if it cannot mean a different value. Requests get no such leniency:
 /// they are held to the strictness of the contract.
-import JSON
-import Operations
-
 enum ImportedFields {
     /// The row with its values as an export has them; what has no such value stays, for the reader to name it.
     static func plain(_ row: JSONValue) -> JSONValue {

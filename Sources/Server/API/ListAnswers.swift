@@ -1,5 +1,6 @@
-/// Answers that hold lists. A small one is encoded on the event loop, a larger one on a reading thread, and one whose
-/// rows are pinned piece by piece while the client reads. The bytes are the same in all three cases.
+// Answers that hold lists. A small one is encoded on the event loop, a larger one on a reading thread, and one whose
+// rows are pinned piece by piece while the client reads. The bytes are the same in all three cases.
+
 import HTTPServer
 import JSON
 import Operations
@@ -20,7 +21,8 @@ enum ListMember: Sendable {
             self = .loaded(weightBytes: rows.weightBytes) { writer in for row in rows { write(&writer, row) } }
         case .pinned(let first):
             self = .pinned { call, body in
-                var (rest, separator) = (PinnedRows?.some(first), [UInt8]())
+                var rest = PinnedRows?.some(first)
+                var separator = [UInt8]()
                 while let rows = rest {
                     let piece = try await call.operations.piece(of: rows, call.caller) { [separator] rows in
                         var writer = JSONWriter(capacity: rows.weightBytes)

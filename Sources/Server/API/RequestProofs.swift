@@ -1,8 +1,8 @@
-/// Where a request has its key and its certificate.
 import APICodec
 import HTTPServer
 import Operations
 
+/// Where a request has its key and its certificate.
 extension Proofs {
     /// As in v0.6.3, a wrong header does not spoil a right key in the query, and a plus there is no blank.
     init(_ request: APIRequest) {

@@ -1,8 +1,8 @@
-/// One row of the table of routes. Each subject has its rows beside their handlers.
 import HTTPServer
 import MCP
 import Operations
 
+/// One row of the table of routes. Each subject has its rows beside their handlers.
 struct Route: Sendable {
     /// It decodes, calls one operation and encodes, and throws `APIFailure` or `OperationError`.
     typealias Handler = @Sendable (RouteCall) async throws -> APIResponse

@@ -1,9 +1,9 @@
+import APICodec
+
 /// Finds the route of a method and path.
 ///
 /// A static path beats a parameter, and a trailing slash makes another path. Parameters are single non-empty segments,
 /// and only they are percent-decoded. `HEAD` works wherever `GET` does. The router leaves answering to its caller.
-import APICodec
-
 struct Router: Sendable {
     enum Match: Sendable {
         /// `index` counts routes in table order, for counters.

@@ -1,9 +1,9 @@
-/// A request that destroys is refused unless all of it is understood. A condition that was passed over would widen it.
 import APICodec
 import HTTPServer
 import JSON
 import Operations
 
+/// A request that destroys is refused unless all of it is understood. A condition that was passed over would widen it.
 extension RouteCall {
     /// These narrow nothing, or are read on every route.
     private static let everywhere = ["api_key", "as_agent"]

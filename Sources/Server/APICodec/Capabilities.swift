@@ -1,7 +1,7 @@
-/// What a node can do, in the form of v0.6.3.
 import JSON
 import Operations
 
+/// What a node can do, in the form of v0.6.3.
 public enum Capabilities {
     public static let compatibleVersion = "0.6.3"
 

@@ -1,10 +1,10 @@
+import JSON
+import Operations
+
 /// The wire shape of a memory.
 ///
 /// Fields are written in bytewise order of their keys. No JSON tree is built, because this is on the path of every
 /// read.
-import JSON
-import Operations
-
 extension JSONWriter {
     /// - Parameter score: written beside the memory's own fields; nil leaves it out.
     public mutating func memory(

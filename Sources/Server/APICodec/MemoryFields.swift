@@ -1,10 +1,10 @@
+import JSON
+import Operations
+
 /// A whole memory as a caller sends it: import and sync.
 ///
 /// A required field that is missing is an error. Even where defaults are filled in, a title, content, id or time is
 /// never made up.
-import JSON
-import Operations
-
 public enum MemoryFields {
     /// - Parameter fillsIn: what else a memory has gets its default where it is absent, as in a file that somebody made.
     ///   v0.6.3 refuses such a row, and what other stores push is held to that.

@@ -1,9 +1,9 @@
+import Operations
+
 /// The query string of a request, read field by field.
 ///
 /// As the contract says, a failure is a plain-text 400 that names the key. Unknown keys are ignored, and a known key
 /// that occurs twice is refused. An empty text does not count as absent.
-import Operations
-
 public struct QueryParameters: Sendable {
     private var pairs: [(key: String, value: String)] = []
 

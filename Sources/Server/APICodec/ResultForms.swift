@@ -1,7 +1,7 @@
-/// The JSON forms of results that routes and tools have in common.
 import JSON
 import Operations
 
+/// The JSON forms of results that routes and tools have in common.
 extension JSONValue {
     public static func count(_ value: Int) -> JSONValue { .integer(Int64(value)) }
     public static func strings(_ values: [String]) -> JSONValue { .array(values.map { .string($0) }) }

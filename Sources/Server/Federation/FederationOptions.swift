@@ -1,8 +1,8 @@
+import Operations
+
 /// What `mneme serve` was told about the stores of v0.6.3 beside it.
 ///
 /// These options are local to a node, so code that applies commands must never read them.
-import Operations
-
 public struct FederationOptions: Sendable {
     /// Stores that must have a write before it is answered, this one counted; at least 1.
     public var quorumWrites: Int

@@ -1,12 +1,12 @@
-/// Fetches what a peer changed, as v0.6.3 nodes fetch from each other, and merges it.
-///
-/// One clock that ran ahead would hide all rows that follow, so the newest minutes are always read again. Apply ensures
-/// that a peer's row does not override a deletion here.
 import Logging
 import Operations
 import Service
 import StateMachine
 
+/// Fetches what a peer changed, as v0.6.3 nodes fetch from each other, and merges it.
+///
+/// One clock that ran ahead would hide all rows that follow, so the newest minutes are always read again. Apply ensures
+/// that a peer's row does not override a deletion here.
 package struct PeerCatchUp: Sendable {
     /// Rows that come into a peer late bear an earlier time.
     private static let overlapNanoseconds: Int64 = 300 * 1_000_000_000

@@ -1,8 +1,8 @@
+import TLS
+
 /// The files with which this node shows itself to `https` peers and recognises them.
 ///
 /// Unusable files are reported with the messages of v0.6.3. Verification is never turned off.
-import TLS
-
 public struct PeerCertificates: Sendable {
     /// PEM files; a certificate counts only with its key, as in v0.6.3.
     public var certificateFile: String?

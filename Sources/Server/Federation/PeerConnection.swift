@@ -1,8 +1,8 @@
-/// Requests to one peer, with the headers that v0.6.3 sends. A peer may hear any of them twice.
 import MnemeHTTPClient
 import NIOCore
 import TLS
 
+/// Requests to one peer, with the headers that v0.6.3 sends. A peer may hear any of them twice.
 struct PeerConnection: Sendable {
     /// Whoever asks for many rows at once asks for fewer when they come to more.
     private static let answerBytesMax = 32 << 20

@@ -1,7 +1,7 @@
-/// One peer and this store, as sending and fetching need them. The mesh simulator supplies its own transport and clock.
 import Service
 import StateMachine
 
+/// One peer and this store, as sending and fetching need them. The mesh simulator supplies its own transport and clock.
 package struct PeerContext: Sendable {
     let address: String
     let client: PeerClient

@@ -1,7 +1,3 @@
-/// What the leader's sender found out about the peers, on its way into the log.
-///
-/// One proposal is under way at a time, and notes that come meanwhile are merged for each peer. So a busy sender costs
-/// the log one entry for each round trip, and is never held up.
 import Logging
 import NIOCore
 import Raft
@@ -9,6 +5,10 @@ import Service
 import StateMachine
 import Synchronization
 
+/// What the leader's sender found out about the peers, on its way into the log.
+///
+/// One proposal is under way at a time, and notes that come meanwhile are merged for each peer. So a busy sender costs
+/// the log one entry for each round trip, and is never held up.
 final class PeerNotes: Sendable {
     private struct State {
         var notes: [String: NotePeersCommand.Note] = [:]

@@ -1,13 +1,13 @@
-/// Tells one peer every change, in the order of the log, for as long as this node leads. A copy of the whole store goes
-/// on beside that, by turns with what is new, so that new writes do not wait for it.
-///
-/// The teller never gives a peer up or skips a change. It pauses while the peer cannot be reached, but cuts the pause
-/// short when a write waits for that peer.
 import Logging
 import Raft
 import Service
 import StateMachine
 
+/// Tells one peer every change, in the order of the log, for as long as this node leads. A copy of the whole store goes
+/// on beside that, by turns with what is new, so that new writes do not wait for it.
+///
+/// The teller never gives a peer up or skips a change. It pauses while the peer cannot be reached, but cuts the pause
+/// short when a write waits for that peer.
 struct PeerTeller: Sendable {
     /// Changes of one page at most.
     private static let pageMax = 500
@@ -188,7 +188,8 @@ struct PeerTeller: Sendable {
     }
 
     private func advance(_ progress: inout Progress, _ work: Work, _ parked: [ParkedItem], start: UInt64) {
-        var (isNews, countsFrom) = (false, progress.countsFrom)
+        var isNews = false
+        var countsFrom = progress.countsFrom
         switch work.step {
         case .news: isNews = true
         case .copyBegins: countsFrom = afterDeadline
@@ -196,7 +197,9 @@ struct PeerTeller: Sendable {
         }
         let isCopying = progress.copy != nil
         (progress.position, progress.copy, progress.countsFrom) = (work.position, work.copy, countsFrom)
-        (progress.isTurnOfCopy, progress.failures, progress.lastFailure) = (isNews, 0, 0)
+        progress.isTurnOfCopy = isNews
+        progress.failures = 0
+        progress.lastFailure = 0
         let counts = work.copy == nil || start >= countsFrom
         let rejected: [Int64] = parked.filter { $0.reason.hasPrefix(ParkedItem.rejection) }.map(\.change)
         if counts { watch.raise(address, acked: work.position, rejected: rejected) }

@@ -1,9 +1,9 @@
-/// Base address of another store, as `--quorum-peers` names it.
-///
-/// The address is only parsed here; its name is not looked up.
 import MnemeHTTPClient
 import Operations
 
+/// Base address of another store, as `--quorum-peers` names it.
+///
+/// The address is only parsed here; its name is not looked up.
 public struct PeerURL: Hashable, Sendable, CustomStringConvertible {
     /// As given, without slashes at the end: what the peer is known by, whatever its place in the list.
     public let text: String

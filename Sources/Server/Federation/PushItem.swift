@@ -1,7 +1,8 @@
-/// One thing that a peer is told, as the element of a list of `POST /sync/push`.
-///
-/// This file defines the lists, their order and the form of their elements. The form must be one that v0.6.3 accepts,
-/// because such a peer silently skips a malformed row.
+// One thing that a peer is told, as the element of a list of `POST /sync/push`.
+//
+// This file defines the lists, their order and the form of their elements. The form must be one that v0.6.3 accepts,
+// because such a peer silently skips a malformed row.
+
 import APICodec
 import JSON
 import Operations

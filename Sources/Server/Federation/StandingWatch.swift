@@ -1,11 +1,11 @@
-/// Lets tasks wait for what is known of the peers: that one has something, or that there is something new to tell.
-///
-/// The watch learns from what is applied and, on the leader, a commit earlier from the sender itself. A waiter that is
-/// cancelled or times out is always removed.
 import NIOCore
 import StateMachine
 import Synchronization
 
+/// Lets tasks wait for what is known of the peers: that one has something, or that there is something new to tell.
+///
+/// The watch learns from what is applied and, on the leader, a commit earlier from the sender itself. A waiter that is
+/// cancelled or times out is always removed.
 final class StandingWatch: Sendable {
     private struct Waiter {
         var isMet: @Sendable (PeerStanding) -> Bool

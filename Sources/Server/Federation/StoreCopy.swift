@@ -1,10 +1,10 @@
+import StateMachine
+
 /// Telling a peer the whole store: one that is new, or was away so long that changes it lacks are no longer kept.
 ///
 /// A copy goes in stages, and its position is kept as text so that another leader can go on there. A new peer is told
 /// only what can be merged; a known one is also told what was deleted and archived since. Changes made after the copy
 /// began are left to the stream, which runs beside it.
-import StateMachine
-
 struct StoreCopy: Hashable, Sendable {
     enum Stage: String, CaseIterable {
         case tombstones, archived, memories, links, standards, pendings

@@ -1,8 +1,8 @@
-/// Turns changes into the items of a push. An item shows its thing as it is now, whatever the change was.
 import APICodec
 import JSON
 import StateMachine
 
+/// Turns changes into the items of a push. An item shows its thing as it is now, whatever the change was.
 extension StoreReader {
     /// What a page of changes comes to for one peer: each thing once.
     /// - Parameter address: of the peer, which does not get what was fetched from it.

@@ -1,10 +1,10 @@
-/// `POST /mcp`: one message in, one reply or one stream of notices out. No request depends on an earlier one, so each may
-/// go to another node.
 import APICodec
 import HTTPServer
 import JSON
 import Operations
 
+/// `POST /mcp`: one message in, one reply or one stream of notices out. No request depends on an earlier one, so each may
+/// go to another node.
 public final class MCPDoor: Sendable {
     public static let path = "/mcp"
     public static let messageBytesMax = APIRequest.bodyBytesMax
@@ -100,7 +100,8 @@ public final class MCPDoor: Sendable {
     private func listen(
         _ request: RPCMessage, _ offer: Offer, _ caller: Caller, _ client: ClientPresence?
     ) async throws -> APIResponse {
-        let (notices, resources) = (try Notices(request), ResourceReads(operations: operations, caller: caller))
+        let notices = try Notices(request)
+        let resources = ResourceReads(operations: operations, caller: caller)
         // The position is taken before the acknowledgement, so that nothing that follows it is missed.
         let start = try await resources.updated([], after: nil).last
         let slot = try listeners.take(for: caller.name ?? "")
@@ -108,7 +109,8 @@ public final class MCPDoor: Sendable {
         var response = APIResponse(status: 200, headers: APIHeaders(headers), body: Self.event(notices.acknowledgement))
         response.stream = { body in
             defer { withExtendedLifetime(slot) {} }
-            var (position, lastBeat) = (start, ContinuousClock.now)
+            var position = start
+            var lastBeat = ContinuousClock.now
             while !notices.uris.isEmpty, client?.isEnding != true, client?.hasLeft != true {
                 try await Task.sleep(for: Notices.interval)
                 let (updated, last) = try await resources.updated(notices.uris, after: position)

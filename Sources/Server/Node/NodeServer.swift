@@ -205,7 +205,8 @@ public final class NodeServer: Sendable {
             [personal.makeServer(options: options, loops: loops, logger: logger) { await api.respond(to: $0) }]
         }
         if let local, configuration.personal?.isOnlyListener == true { return local }
-        let (nodeID, host) = (configuration.nodeID, configuration.host)
+        let nodeID = configuration.nodeID
+        let host = configuration.host
         let group = raftAddress.map { "raft \($0)" } ?? "a group of one"
         let scheme = tls.forClients == nil ? "http" : "https"
         let http = HTTPServer(

@@ -1,5 +1,4 @@
 /// Who asks, and on which terms. A surface makes it once for a request, and operations know nothing else about it.
-
 public struct Caller: Sendable {
     /// What the caller has proven. Only `MemoryOperations.admit` raises it.
     enum Identity {

@@ -1,7 +1,8 @@
-/// Turns texts into vectors for questions, on threads of its own.
-///
-/// No write waits here. The leader's backlog brings the vectors of memories, and a question that comes earlier computes
-/// those that it lacks.
+// Turns texts into vectors for questions, on threads of its own.
+//
+// No write waits here. The leader's backlog brings the vectors of memories, and a question that comes earlier computes
+// those that it lacks.
+
 import Embedding
 import NIOPosix
 import StateMachine
@@ -87,7 +88,8 @@ public final class EmbeddingService: Sendable {
         // A portion that has begun outlasts the deadline, so a model that takes longer gets smaller ones.
         let portionCount = model.dimension > Self.usualDimension ? 1 : Self.latePortion
         return await withTaskGroup(of: [(String, [Float])].self) { group in
-            var (rest, found) = (texts[...], [String: [Float]]())
+            var rest = texts[...]
+            var found = [String: [Float]]()
             func beginPortion() {
                 let portion = Array(rest.suffix(portionCount))
                 guard !portion.isEmpty else { return }

@@ -1,8 +1,8 @@
+import Synchronization
+
 /// Which entries of the log one traced request wrote and saw.
 ///
 /// An index means the same entry on every node, so it ties a trace to what the other nodes did.
-import Synchronization
-
 public final class EntryNotes: Sendable {
     public struct Indexes: Hashable, Sendable {
         /// From its first entry to its last one. Those of other requests may lie between them.

@@ -1,9 +1,9 @@
+import Logging
+
 /// Everything one can do with the store: a typed request and a `Caller` in, a typed result out.
 ///
 /// The operations are in the extensions, by subject; this file is their way to the cluster. Every rule that two surfaces
 /// would share stands in this module, and `service` is internal so that no surface can pass by one.
-import Logging
-
 public final class MemoryOperations: Sendable {
     typealias Read<Value> = @Sendable (StoreReader) throws(StoreError) -> Value
 
@@ -91,7 +91,8 @@ public final class MemoryOperations: Sendable {
         _ name: String, _ caller: Caller, after barrier: StateStamp? = nil, isBrief: Bool = false, isHint: Bool = false,
         _ body: @escaping Read<Value>
     ) async throws(OperationError) -> Stamped<Value> {
-        let (position, namespaces) = (caller.asAgent, caller.readable)
+        let position = caller.asAgent
+        let namespaces = caller.readable
         let agentID = caller.permit?.key.agentID
         try check(position.flatMap(Validation.namespace), of: "as_agent")
         let stamping: Read<Stamped<Value>> = { (reader) throws(StoreError) in

@@ -1,5 +1,4 @@
 /// Why an operation did not do what it was asked. The words are those of v0.6.3; each surface adds its own codes.
-
 public struct OperationError: Error, Sendable, CustomStringConvertible {
     public indirect enum Reason: Sendable {
         /// A value breaks a rule.

@@ -1,16 +1,9 @@
+import Glibc
+import Logging
+
 /// What operations take from their surroundings: clock, chance, deadlines, lifetimes.
 ///
 /// Apply never reads these, because replicas must decide by the values in a command alone.
-import Logging
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
-
 public struct OperationOptions: Sendable {
     /// Wall clock, nanoseconds since 1970 UTC.
     public var clockNanoseconds: @Sendable () -> Int64

@@ -1,4 +1,4 @@
-/// Rows of one state of the store. Few are in memory; many are read piece by piece while the client takes them.
+// Rows of one state of the store. Few are in memory; many are read piece by piece while the client takes them.
 
 public enum Rows<Row: WeighedRow>: Sendable {
     case loaded([Row])

@@ -1,17 +1,11 @@
-/// Has the reranker read the candidates of recalls, as many as each one's time allows.
-///
-/// The service has its own threads, less urgent than those of any request, and holds no connection to the store. The
-/// time is kept by whoever asks and not by those threads, so an answer is not late however busy the machine is.
+// Has the reranker read the candidates of recalls, as many as each one's time allows.
+//
+// The service has its own threads, less urgent than those of any request, and holds no connection to the store. The
+// time is kept by whoever asks and not by those threads, so an answer is not late however busy the machine is.
+
+import Glibc
 import NIOPosix
 import Synchronization
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
 
 /// What reads a question together with texts. Calls take milliseconds for each text, and may come from several threads.
 public protocol TextReranking: Sendable {
@@ -105,10 +99,8 @@ public final class RerankingService: Sendable {
         }
         // The time may have run out in the queue.
         guard deliver([]) else { return }
-        #if canImport(Glibc)
         // On Linux this concerns the calling thread alone. It is refused only where the thread is less urgent already.
         _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10)
-        #endif
         reranker.score(texts, for: question, take: deliver)
     }
 }

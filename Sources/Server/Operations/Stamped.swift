@@ -1,4 +1,4 @@
-/// A result together with the state of the store that it belongs to.
+// A result together with the state of the store that it belongs to.
 
 public struct StateStamp: Hashable, Sendable {
     /// The index of the write, or of the last entry that the read saw.

@@ -1,6 +1,6 @@
-/// What the routes under `/cluster/v1` see of membership and leadership.
-///
-/// `MembershipService` implements this protocol. Its refusals are plain values, which the routes turn into HTTP.
+// What the routes under `/cluster/v1` see of membership and leadership.
+//
+// `MembershipService` implements this protocol. Its refusals are plain values, which the routes turn into HTTP.
 
 /// Why a change did not happen, or is not known to have happened; always in words for the operator.
 public enum ClusterRefusal: Error, Hashable, Sendable {

@@ -1,6 +1,6 @@
-/// A change of membership as somebody asks for it, before the cluster's state is looked at.
 import RaftCore
 
+/// A change of membership as somebody asks for it, before the cluster's state is looked at.
 public struct MembershipPlan: Hashable, Sendable {
     public struct Addition: Hashable, Sendable {
         /// nil: the next free one.

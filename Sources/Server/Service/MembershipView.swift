@@ -1,4 +1,4 @@
-/// Who belongs to the cluster, as one node knows it; what `GET /cluster/v1/members` prints.
+// Who belongs to the cluster, as one node knows it; what `GET /cluster/v1/members` prints.
 
 public enum MemberRole: String, Sendable, CaseIterable {
     case voter

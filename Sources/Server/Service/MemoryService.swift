@@ -1,6 +1,7 @@
-/// The one way into the cluster: submit a command, pass a read barrier, read the local store.
-///
-/// `MemoryCluster` is the real service, which joins log and store. Tests put a store without a log in its place.
+// The one way into the cluster: submit a command, pass a read barrier, read the local store.
+//
+// `MemoryCluster` is the real service, which joins log and store. Tests put a store without a log in its place.
+
 import StateMachine
 
 public enum Consistency: Hashable, Sendable {

@@ -1,8 +1,8 @@
+import Synchronization
+
 /// How each peer answers, for people: status, metrics and the log.
 ///
 /// The counts begin when this node starts. They are only reported, and no decision may rest on them.
-import Synchronization
-
 public final class PeerHealth: Sendable {
     public struct Record: Hashable, Sendable {
         public var pushes: UInt64 = 0

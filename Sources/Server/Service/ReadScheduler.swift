@@ -1,10 +1,10 @@
+import Foundation
+import StateMachine
+
 /// The threads that read the store, shared so that nobody waits for somebody else's request.
 ///
 /// What a read costs is known only afterwards. One that runs longer than expected, while the places for long reads are
 /// taken and short reads wait, is broken off and begun again later. Reads change nothing, so only time is lost.
-import Foundation
-import StateMachine
-
 public final class ReadScheduler: @unchecked Sendable {
     // Sendable: every stored `var` is read and written only while `condition` is locked.
 
@@ -42,11 +42,9 @@ public final class ReadScheduler: @unchecked Sendable {
 
     private static func prepareThread() {
         Thread.current.name = "mneme-read"
-        #if canImport(Glibc)
         // On Linux this lowers the priority of this thread alone, so that consensus and the event loop get a core
         // first. Where it is refused, they only wait a little longer.
         _ = nice(5)
-        #endif
     }
 
     /// Refuses the reads that wait, breaks off those that run, and returns when the threads have ended.
@@ -109,7 +107,9 @@ public final class ReadScheduler: @unchecked Sendable {
     }
 
     private func run(_ entry: Queue.Entry) {
-        let (start, processorStart, client) = (ContinuousClock.now, Self.processorTime(), entry.turn.client)
+        let start = ContinuousClock.now
+        let processorStart = Self.processorTime()
+        let client = entry.turn.client
         let slice = entry.slice
         var isLong = entry.isLong
         var nextLook = start + Queue.unknownCost

@@ -1,4 +1,4 @@
-/// For whom a read of the store is made, which decides when it runs and when it is given up.
+// For whom a read of the store is made, which decides when it runs and when it is given up.
 
 /// One client of this node, as a surface knows it: a connection, say.
 public protocol WaitingClient: AnyObject, Sendable {

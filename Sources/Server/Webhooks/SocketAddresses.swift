@@ -1,14 +1,8 @@
+import Glibc
+
 /// The addresses that a name stands for.
 ///
 /// The system's resolver blocks, so it must not be called on an event loop or on a thread that serves anything else.
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
-
 enum SocketAddresses {
     /// - Returns: 4 or 16 bytes each, in the resolver's order.
     static func resolve(host: String) throws -> [[UInt8]] {

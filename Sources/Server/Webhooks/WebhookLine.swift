@@ -138,7 +138,8 @@ struct WebhookLine: Sendable {
         case .refused(let reason) where !isProbe:
             remove(at: 0, refusedFor: reason)
             suspicion = .none
-            (tries, nextNanoseconds) = (0, 0)
+            tries = 0
+            nextNanoseconds = 0
             return 1
         case .refused(let reason), .failed(let reason, _):
             isFailing = true

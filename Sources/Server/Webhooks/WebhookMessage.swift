@@ -1,10 +1,10 @@
+import JSON
+import StateMachine
+
 /// What a subscriber is sent, and how it is signed.
 ///
 /// Body and headers have the bytes of v0.6.3, and the signature is an HMAC (RFC 2104) over SHA-256. The order of the
 /// body's keys must never change, because receivers sign the bytes that they got.
-import JSON
-import StateMachine
-
 struct WebhookMessage: Sendable {
     static let userAgent = "ai-memory/0.6.0.0"
 

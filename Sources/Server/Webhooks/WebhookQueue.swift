@@ -96,7 +96,8 @@ struct WebhookQueue: Sendable {
         }
         // Whoever has waited longest for its turn.
         let ordered = candidates.sorted { left, right in
-            let (leftTurn, rightTurn) = (lastTurns[left.subscription.id] ?? 0, lastTurns[right.subscription.id] ?? 0)
+            let leftTurn = lastTurns[left.subscription.id] ?? 0
+            let rightTurn = lastTurns[right.subscription.id] ?? 0
             return (leftTurn, left.item.delivery.number, left.subscription.number)
                 < (rightTurn, right.item.delivery.number, right.subscription.number)
         }

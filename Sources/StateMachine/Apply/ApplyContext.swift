@@ -2,7 +2,6 @@
 ///
 /// The context holds the working copy of the counters between BEGIN and COMMIT. Every replica must reach the same
 /// state, so nothing here may read a clock, draw a random number, or look at where a batch begins or ends.
-
 final class ApplyContext {
     let database: Database
     let statements: ApplyStatements

@@ -1,6 +1,5 @@
 /// The archive keeps every field of a memory that leaves the store. The commands that fill and empty it share this
 /// file.
-
 extension ApplyContext {
     func archive(
         _ existing: MemoryRow, reason: String, at: String, as kind: ChangeKind

@@ -1,6 +1,6 @@
-/// Exactly once: the outcome under each idempotency key, until it expires by logged time or room is needed.
-///
-/// Expiry never uses a wall clock, which would differ between replicas. The work done for one command is bounded.
+// Exactly once: the outcome under each idempotency key, until it expires by logged time or room is needed.
+//
+// Expiry never uses a wall clock, which would differ between replicas. The work done for one command is bounded.
 
 /// Totals of the `sessions` table, kept in memory so that a command without a key costs no query.
 struct OutcomeLedger {

@@ -1,7 +1,6 @@
 /// Links between memories: made, cut, given an end.
 ///
 /// Both ends of a row of `links` must exist, so a memory's links are removed with it.
-
 extension ApplyContext {
     /// - Returns: whether it is new; one that exists stays as it is.
     func linkIfAbsent(_ link: ImportedLink, at: String) throws(StoreError) -> Bool {

@@ -1,6 +1,5 @@
 /// Every command finds, writes and removes rows of `memories` through these functions, which keep digest, indexes and
 /// the stream of changes in step.
-
 extension ApplyContext {
     /// The row, and what stands on it: its links, and its place as a standard.
     /// - Parameters:

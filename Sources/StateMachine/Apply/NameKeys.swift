@@ -3,7 +3,6 @@
 /// Names are stored and answered as they were first typed. The table `name_keys` has a row for each memory whose name
 /// is compared in another form. Most stores have few or none, and a store of plain names must not pay a query for it.
 /// Two memories that were both stored before are never merged.
-
 extension ApplyContext {
     /// The memory of this title, or else of one that looks the same.
     func memory(alike namespace: String, _ title: String) throws(StoreError) -> MemoryRow? {

@@ -1,6 +1,7 @@
-/// An action that waits for approval is stored in these shapes, with its votes.
 import JSON
 
+/// An action that waits for approval is stored in these shapes, with its votes.
+///
 /// A row of `pending`.
 struct PendingRow: Hashable {
     static let pending = "pending"

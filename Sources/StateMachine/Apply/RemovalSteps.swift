@@ -1,5 +1,4 @@
 /// Measures removals, so that a command stops where its `RemovalStep` says, and a transaction takes few such commands.
-
 extension ApplyContext {
     /// Roughly what this context has written. It differs between replicas, so it may only end transactions.
     var workBytes: Int { digest.takenBytes + removedBytes }

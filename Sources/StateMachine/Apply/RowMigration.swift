@@ -1,10 +1,10 @@
-/// How the memories of a store that rose to feature level 3 become those of that level, while everybody goes on
-/// writing.
-///
-/// Each command `migrateRows` takes the next rows, mends their times and names, and adds them to the index of words.
-/// Writes maintain that index for rows the walk has passed. When no row is left, it replaces the former index, in the
-/// same entry on every node; until then the former one answers everybody. Its pages go afterwards, also some at a time,
-/// because no command may take long, whatever the size of the store.
+// How the memories of a store that rose to feature level 3 become those of that level, while everybody goes on
+// writing.
+//
+// Each command `migrateRows` takes the next rows, mends their times and names, and adds them to the index of words.
+// Writes maintain that index for rows the walk has passed. When no row is left, it replaces the former index, in the
+// same entry on every node; until then the former one answers everybody. Its pages go afterwards, also some at a time,
+// because no command may take long, whatever the size of the store.
 
 /// The index of words while it does not have all rows yet.
 struct NextTextIndex {

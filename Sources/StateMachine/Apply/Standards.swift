@@ -1,4 +1,4 @@
-/// A namespace may be bound to a memory, its standard, which may hold a policy. This file owns the table `standards`.
+// A namespace may be bound to a memory, its standard, which may hold a policy. This file owns the table `standards`.
 
 enum StandardRow {
     static let tag = "_namespace_standard"

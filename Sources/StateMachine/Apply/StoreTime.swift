@@ -2,7 +2,6 @@
 ///
 /// The time stands in the table `clock`, and limits how far a command may reach with a time of its own. Once a majority
 /// has agreed on a time, no single node's clock may move it.
-
 extension ApplyContext {
     func keepAgreedTime() throws(StoreError) {
         if try row("SELECT 1 FROM clock", [], { _ in true }) == nil {

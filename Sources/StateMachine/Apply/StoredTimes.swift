@@ -3,7 +3,6 @@
 ///
 /// After the level has risen to 3, they are rewritten in the one form that sorts, and no new ones come in. The instant
 /// that a text names stays the same, and a text that names none is left alone.
-
 extension ApplyContext {
     /// Mends the tables beside the memories, which have few rows. Nothing is recorded as a change: the rows say what they
     /// always said.

@@ -2,7 +2,6 @@
 ///
 /// They put every change of a row into the digest. One statement must never change several rows
 /// (docs/decisions/002-sqlite-c-api.md).
-
 extension ApplyContext {
     /// - Parameter values: all columns, the key first.
     func insert(_ table: Table, _ values: [Value]) throws(StoreError) {

@@ -1,8 +1,8 @@
-/// The vectors of rows, and what the in-memory indexes are told of a transaction.
-///
-/// A row's vectors are always of the text it holds, so a write that changes the text takes them away. Those of one model
-/// are in one place: in `passages`, or in the table `vectors` of the levels below 6, which has one vector for each row.
-/// Apply never computes a vector, or refuses a command for want of one.
+// The vectors of rows, and what the in-memory indexes are told of a transaction.
+//
+// A row's vectors are always of the text it holds, so a write that changes the text takes them away. Those of one model
+// are in one place: in `passages`, or in the table `vectors` of the levels below 6, which has one vector for each row.
+// Apply never computes a vector, or refuses a command for want of one.
 
 /// What changed of a row, for the indexes in memory; told after COMMIT, in order.
 enum RowChange {

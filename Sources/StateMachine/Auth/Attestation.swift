@@ -1,11 +1,11 @@
+import Foundation
+import JSON
+
 /// Every node checks the signature of a memory when it writes the row, whichever command brought it.
 ///
 /// The verdict is stored as a seal: one blank behind the text of the metadata. All metadata from outside is parsed and
 /// written anew without blanks, so nobody can send a seal and no row of an earlier build has one. Unlike a column or a
 /// table, it needs no migration and costs a read nothing.
-import Foundation
-import JSON
-
 extension Memory {
     /// The name of the key whose signature holds for this memory as it is.
     public var attestedBy: String? { isSealed ? signature?.signer : nil }
@@ -28,7 +28,8 @@ extension Memory {
 
     fileprivate func signed(_ signature: MemorySignature?) -> Memory {
         guard signature != nil || metadata.mayHoldSignature else { return self }
-        var (memory, object) = (self, metadataObject)
+        var memory = self
+        var object = metadataObject
         object[MemorySignature.metadataKey] = signature?.json
         memory.metadata = object.text
         return memory
@@ -82,11 +83,13 @@ extension ApplyContext {
     /// The memory as it is to be stored: with a seal if its signature holds, or if it says what a sealed `old` said.
     func sealed(_ memory: Memory, over old: Memory?) throws(StoreError) -> Memory {
         guard meta.hasKeys, memory.metadata.mayHoldSignature || old?.isSealed == true else { return memory }
-        var (result, metadata) = (memory, memory.metadataObject)
+        var result = memory
+        var metadata = memory.metadataObject
         let earlier = old?.isSealed == true ? old?.signature : nil
         var isAttested = try signatureProblem(of: memory) == nil
         if !isAttested, let earlier, old?.signedMessage == memory.signedMessage {
-            (metadata[MemorySignature.metadataKey], isAttested) = (earlier.json, true)
+            metadata[MemorySignature.metadataKey] = earlier.json
+            isAttested = true
         } else if !isAttested, memory.signature == earlier {
             metadata[MemorySignature.metadataKey] = nil
         }
@@ -127,7 +130,8 @@ extension ApplyContext {
         var memory = command.memory(version: index)
         var held = try holder(command.namespace, command.title, at: command.at)
         if held != nil, MessageRow.isInbox(command.namespace) {
-            (memory.title, held) = (MessageRow.apart(command).title, nil)
+            memory.title = MessageRow.apart(command).title
+            held = nil
         }
         if let held { (memory.namespace, memory.title) = (held.namespace, held.title) }
         if isSent, let problem = try objection(toSignatureOf: memory) {

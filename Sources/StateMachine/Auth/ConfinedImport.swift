@@ -39,7 +39,8 @@ extension ApplyContext {
         for case let name? in names where !permit.may(.admin, in: row.namespace) {
             if let objection = objection(toActingFor: name) { return objection }
         }
-        let (live, archived) = (try memory(id: row.id)?.memory, try archivedRow(row.id)?.memory)
+        let live = try memory(id: row.id)?.memory
+        let archived = try archivedRow(row.id)?.memory
         let holders: [Memory] = [live, archived].compactMap { $0 }
         // Aliases outlast their entity, and would come to whoever takes its id.
         let hasAliases = try self.row("SELECT 1 FROM aliases WHERE entity_id = ?1 LIMIT 1", [.text(row.id)]) { _ in true

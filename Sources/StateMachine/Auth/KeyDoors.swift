@@ -1,8 +1,8 @@
-/// Apply judges the key of a command again, by the keys of its own index. So a revocation holds for every later entry,
-/// however far behind the node was that took the request.
-///
-/// A key narrows the two rules that exist anyway: what it cannot read is not visible, and where it cannot write every
-/// verdict denies. This file adds what those two do not cover.
+// Apply judges the key of a command again, by the keys of its own index. So a revocation holds for every later entry,
+// however far behind the node was that took the request.
+//
+// A key narrows the two rules that exist anyway: what it cannot read is not visible, and where it cannot write every
+// verdict denies. This file adds what those two do not cover.
 
 /// What the credential of the command being applied comes to.
 struct Admission {

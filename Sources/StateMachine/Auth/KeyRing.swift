@@ -1,4 +1,5 @@
-/// The table of keys in memory, so that neither the door nor apply pays a query for a request.
+// The table of keys in memory, so that neither the door nor apply pays a query for a request.
+
 import Synchronization
 
 /// A key with what follows from its grants.

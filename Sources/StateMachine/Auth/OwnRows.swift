@@ -9,7 +9,8 @@ extension StoreReader {
         let filter = RowFilter(namespaces, directory: directory)
         let count = filter.namespaceRows(directory) ?? 0
         // Each namespace gives its newest rows, as many as its share of all.
-        var (sample, passed) = ([Int64](), 0)
+        var sample = [Int64]()
+        var passed = 0
         for number in filter.namespaces ?? [] {
             let facts = directory.namespaces[Int(number) - 1]
             passed += facts.rows
@@ -27,7 +28,8 @@ extension StoreReader {
 
     private func averageLength(of sample: [Int64]) throws(StoreError) -> Double {
         let statement = try database.statement("SELECT sz FROM memories_fts_docsize WHERE id = ?1")
-        var (words, found) = (0.0, 0.0)
+        var words = 0.0
+        var found = 0.0
         for row in sample {
             defer { statement.reset() }
             try statement.bind(1, row)

@@ -25,7 +25,8 @@ extension ApplyContext {
             guard let target = try memory(id: delete.id)?.memory else { return ([], nil) }
             return ([target.namespace], target)
         case .promote(let promotion):
-            let (live, archived) = (try memory(id: promotion.id)?.memory, try archivedRow(promotion.id)?.memory)
+            let live = try memory(id: promotion.id)?.memory
+            let archived = try archivedRow(promotion.id)?.memory
             guard let source = live ?? archived else { return ([], nil) }
             guard let above = promotion.toNamespace else { return ([source.namespace], nil) }
             return ([source.namespace, above], try memory(alike: above, source.title)?.memory)

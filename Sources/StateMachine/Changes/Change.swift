@@ -1,7 +1,7 @@
-/// One committed change, as the stream of changes keeps it.
-///
-/// A change does not hold the state after it. That state is either the row as it is now, or what the next change of the
-/// same thing holds as `before`.
+// One committed change, as the stream of changes keeps it.
+//
+// A change does not hold the state after it. That state is either the row as it is now, or what the next change of the
+// same thing holds as `before`.
 
 /// What happened. Raw values are stored.
 public enum ChangeKind: UInt8, Sendable, CaseIterable {

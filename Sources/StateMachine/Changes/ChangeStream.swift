@@ -1,8 +1,8 @@
-/// The stream of changes: a row for everything that a command did, for all who want to know.
-///
-/// The table `changes` is bounded and holds only changes that their entries really made. Every removal from it is noted
-/// in `changes_removed`, so that a reader that was passed over notices. The tombstones of deleted memories are kept
-/// here too.
+// The stream of changes: a row for everything that a command did, for all who want to know.
+//
+// The table `changes` is bounded and holds only changes that their entries really made. Every removal from it is noted
+// in `changes_removed`, so that a reader that was passed over notices. The tombstones of deleted memories are kept
+// here too.
 
 /// Bounds of the stream; the same on every node, because they decide what is removed.
 enum ChangeLimits {

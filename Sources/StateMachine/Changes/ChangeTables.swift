@@ -2,7 +2,6 @@
 ///
 /// This is the DDL of schema 4. The tables may be written only through `ApplyContext.insert`, `update` and `remove`,
 /// because those tell the digest.
-
 extension Table {
     /// One row for each change, oldest removed first.
     static let changes = Table(

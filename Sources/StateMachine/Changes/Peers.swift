@@ -2,7 +2,6 @@
 ///
 /// The tables `peers`, `parked` and `clocks` only record this. Whether a peer took something is for the leader's sender
 /// to say.
-
 extension ApplyContext {
     func isParked(_ change: Int64, of address: String) throws(StoreError) -> Bool {
         try row("SELECT 1 FROM parked WHERE address = ?1 AND change = ?2", [.text(address), .integer(change)]) { _ in

@@ -1,6 +1,6 @@
-/// What other stores ask for, and what they are told: the stream of changes, rows by the time of their last change.
-///
-/// These reads never pass over a change without saying so, or end a page of rows among equal times.
+// What other stores ask for, and what they are told: the stream of changes, rows by the time of their last change.
+//
+// These reads never pass over a change without saying so, or end a page of rows among equal times.
 
 /// Changes after a number, and whether the reader was passed over.
 public struct ChangePage: Hashable, Sendable {

@@ -1,6 +1,6 @@
-/// Single things as another store is told of them: as they are now, whatever the change was.
-///
-/// A peer is always told the newest state, so these lookups never show an older one.
+// Single things as another store is told of them: as they are now, whatever the change was.
+//
+// A peer is always told the newest state, so these lookups never show an older one.
 
 public struct StandardBinding: Hashable, Sendable {
     public var namespace: String

@@ -1,6 +1,6 @@
-/// What subscribers are still to be told.
-///
-/// Whoever delivers relies on these queries, so they must never pass over an event without saying so.
+// What subscribers are still to be told.
+//
+// Whoever delivers relies on these queries, so they must never pass over an event without saying so.
 
 /// Events after a change, and how far the stream was looked through for them.
 public struct AnnouncementPage: Hashable, Sendable {

@@ -1,8 +1,8 @@
-/// Webhook subscriptions, and how far each has been told. From feature level 3 on what they are told of stands in the
-/// stream of changes; before that each had its own rows in an outbox, which later levels only empty.
-///
-/// The tables are `subscriptions`, `cursors` and `deliveries`, and the outbox is bounded. Whether a delivery arrived is
-/// only recorded here; whoever delivers decides it.
+// Webhook subscriptions, and how far each has been told. From feature level 3 on what they are told of stands in the
+// stream of changes; before that each had its own rows in an outbox, which later levels only empty.
+//
+// The tables are `subscriptions`, `cursors` and `deliveries`, and the outbox is bounded. Whether a delivery arrived is
+// only recorded here; whoever delivers decides it.
 
 /// A row of `subscriptions`.
 public struct Subscription: Hashable, Sendable {

@@ -1,6 +1,7 @@
-/// Bytes of commands, outcomes and digests: little-endian integers, LEB128 lengths, length-prefixed UTF-8.
-///
-/// The bytes may be hostile, so reading them must neither crash nor allocate more than they hold.
+// Bytes of commands, outcomes and digests: little-endian integers, LEB128 lengths, length-prefixed UTF-8.
+//
+// The bytes may be hostile, so reading them must neither crash nor allocate more than they hold.
+
 import JSON
 
 /// Bytes that are not a valid encoding.

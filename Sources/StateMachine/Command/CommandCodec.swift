@@ -1,6 +1,6 @@
-/// The bytes of a command in the log: version, time, idempotency, kind, body.
-///
-/// Old entries must stay readable, so never change the bytes of a version that has been in a log; add a version.
+// The bytes of a command in the log: version, time, idempotency, kind, body.
+//
+// Old entries must stay readable, so never change the bytes of a version that has been in a log; add a version.
 
 /// Upper limits of what a decoder accepts. They are wider than what the API admits (which validates with messages for
 /// people); their purpose is that no bytes can make a node allocate or loop without bound.

@@ -1,4 +1,4 @@
-/// Imports and pushes carry whole rows from elsewhere in these shapes. Bytes that have been in a log never change.
+// Imports and pushes carry whole rows from elsewhere in these shapes. Bytes that have been in a log never change.
 
 public struct ImportedMemory: CommandBody {
     /// `version` is not looked at: it is given by the log.

@@ -1,7 +1,6 @@
 /// What a command did, as every node computes it and as the idempotency table keeps it.
 ///
 /// Outcomes are results of applied commands; a refusal here ("version differs") is a successful replication.
-
 public enum Outcome: Hashable, Sendable {
     /// The surviving row's id and version; `created` is false when it merged into an existing row.
     case stored(id: String, version: UInt64, created: Bool)

@@ -1,7 +1,6 @@
 /// The bytes of an outcome, as the idempotency table keeps them and the node that proposed reads them back.
 ///
 /// Kept outcomes must stay readable, so never change the bytes of a version that has been in a table; add a version.
-
 public enum OutcomeCodec {
     /// First byte of every outcome.
     public static let version: UInt8 = 1

@@ -1,7 +1,7 @@
-/// Vectors on their way through the log: beside a command that writes texts, or as a command of their own.
-///
-/// A vector is computed by whoever proposes, never by a replica. It names its text by a digest, so that it is not taken
-/// if the row turns out to hold another text.
+// Vectors on their way through the log: beside a command that writes texts, or as a command of their own.
+//
+// A vector is computed by whoever proposes, never by a replica. It names its text by a digest, so that it is not taken
+// if the row turns out to hold another text.
 
 /// What a vector is of.
 public struct TextDigest: Hashable, Sendable {

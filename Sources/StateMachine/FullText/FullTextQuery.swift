@@ -1,7 +1,7 @@
-/// Free text as an FTS5 query for the former text index, which stores have until their rows are migrated
-/// (`RowMigration`): every word a quoted phrase, so that no text is syntax. `WordQuery` is for the index after it.
-///
-/// This is the sanitiser of v0.6.3 (semantics §3.2). No quote, operator or NUL of the text may reach FTS5.
+// Free text as an FTS5 query for the former text index, which stores have until their rows are migrated
+// (`RowMigration`): every word a quoted phrase, so that no text is syntax. `WordQuery` is for the index after it.
+//
+// This is the sanitiser of v0.6.3 (semantics §3.2). No quote, operator or NUL of the text may reach FTS5.
 
 /// Whether a text holds anything that could be searched for.
 public enum SearchText {

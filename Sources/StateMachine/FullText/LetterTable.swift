@@ -1,12 +1,12 @@
+import Foundation
+import Synchronization
+
 /// What each character is to the text index, and the form in which it is compared.
 ///
 /// Accents, the width of a letter and ligatures make no difference, because those who search have other keyboards than
 /// those who wrote. Apply depends on these rules (`forget` by a pattern), and nodes may be built with different
 /// versions of Unicode, so characters younger than the oldest version stand for themselves. The rules must never change
 /// for an index that exists; a change needs a new index (`Schema`).
-import Foundation
-import Synchronization
-
 struct LetterTable {
     enum Kind: UInt8 {
         /// Ends a word.

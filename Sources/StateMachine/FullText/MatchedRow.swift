@@ -1,6 +1,7 @@
-/// What FTS5 tells a function of the row that a query stands on.
-///
-/// The value wraps calls into FTS5 and must not outlive the call of that function.
+// What FTS5 tells a function of the row that a query stands on.
+//
+// The value wraps calls into FTS5 and must not outlive the call of that function.
+
 import CSQLite
 
 struct FullTextError: Error {
@@ -32,7 +33,8 @@ struct MatchedRow {
 
     /// The words of a row, from its `sz` in the table `memories_fts_docsize`: a varint for each column, highest bits first.
     static func length(ofSizes sizes: UnsafeRawBufferPointer) -> Int {
-        var (sum, size) = (0, 0)
+        var sum = 0
+        var size = 0
         for byte in sizes {
             size = (size << 7) | Int(byte & 0x7F)
             if byte < 0x80 { sum &+= exchange(&size, with: 0) }

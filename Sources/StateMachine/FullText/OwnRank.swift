@@ -1,10 +1,10 @@
+import CSQLite
+import Foundation
+
 /// FTS5's BM25, among all rows or as if the store held only some: `own_rank(memories_fts)`. Higher is better.
 /// `may_lead(memories_fts)` says whether a row can still reach a score, without reading the row.
 ///
 /// Like FTS5's `rank`, it walks the rows of each phrase once for a query, to learn how common the phrase is.
-import CSQLite
-import Foundation
-
 final class OwnRank {
     struct Rows {
         var count = 0

@@ -1,10 +1,10 @@
+import CSQLite
+
 /// A condition on rows that SQL can ask for, though only memory knows it: `row_passes(row)`.
 ///
 /// The function spares SQLite the columns of rows that do not pass: the rank of a match costs ten times as much as
 /// passing over it, and is computed for every row of a result, read or not. A condition must not be kept longer than
 /// the query that it was made for.
-import CSQLite
-
 final class RowTest {
     private var passes: (Int64) -> Bool = { _ in false }
 

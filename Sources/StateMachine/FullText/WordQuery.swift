@@ -2,7 +2,6 @@
 ///
 /// The query limits how much of a text is asked, and lets no quote or NUL of it reach FTS5. The index cuts the phrases
 /// as it cut what is stored, so that `localhost:3000` is found where it stands.
-
 enum WordQuery {
     /// What is searched when nothing is left. It matches no row.
     static let nothing = "\"\""

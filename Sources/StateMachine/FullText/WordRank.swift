@@ -1,3 +1,5 @@
+import CSQLite
+
 /// How well the words of a question stand in a row: `word_rank(memories_fts)`.
 ///
 /// The function is BM25 as in FTS5's own `rank`, with two differences. All forms of a word are one word, because a rare
@@ -7,8 +9,6 @@
 /// A row that a query found has its matches in the index. For a row asked for by its number the text is read, which
 /// costs less than to look it up in the list of every word. The caller says how common each word is, because FTS5 would
 /// read the list of every form again for each query.
-import CSQLite
-
 final class WordRank {
     /// One word of the question.
     struct Word {

@@ -1,9 +1,9 @@
+import CSQLite
+
 /// `WordCutter` as FTS5 knows it.
 ///
 /// The name of the tokenizer stands in the schema of every store. FTS5 keeps only the address of the cutter, so the
 /// cutter must live as long as the connection.
-import CSQLite
-
 enum WordTokenizer {
     /// With a number: another way to cut needs another index, and both are known while a store moves from one to the other.
     static let name = "mneme_words_1"

@@ -1,8 +1,8 @@
+import JSON
+
 /// Who may write, promote and delete in a namespace, and who approves what is queued.
 ///
 /// This is the policy object of the contract, with its keys, defaults and errors. Requests are judged elsewhere.
-import JSON
-
 public struct GovernancePolicy: Hashable, Sendable {
     public enum Level: String, Sendable, CaseIterable {
         case any, registered, owner, approve

@@ -1,6 +1,6 @@
-/// A memory: the row everything else is about.
-///
-/// These are plain values, which never read a clock, make an id or touch the database.
+// A memory: the row everything else is about.
+//
+// These are plain values, which never read a clock, make an id or touch the database.
 
 /// Lifetime class of a memory. Raw values are part of the command encoding.
 public enum Tier: UInt8, Sendable, CaseIterable {

@@ -1,9 +1,9 @@
+import JSON
+
 /// A memory as the JSON object of the contract.
 ///
 /// This tree form is for payloads that are stored. Answers to reads are written without a tree, and the two forms must
 /// agree.
-import JSON
-
 extension Memory {
     public var jsonObject: JSONObject {
         var object = JSONObject([

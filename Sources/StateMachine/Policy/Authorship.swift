@@ -1,6 +1,6 @@
-/// Whose a memory is and what it is stay true when it is written again, merged or sent twice.
 import JSON
 
+/// Whose a memory is and what it is stay true when it is written again, merged or sent twice.
 enum Authorship {
     /// Names whoever wrote the present text, if that was not the author.
     static let writerKey = "updated_by"
@@ -30,7 +30,8 @@ enum Authorship {
         {
             return new.metadata
         }
-        let (before, sent) = (old.metadataObject, new.metadataObject)
+        let before = old.metadataObject
+        let sent = new.metadataObject
         var after = sent
         if before["kind"]?.stringValue == EntityRow.kind, sent["kind"] == nil { after["kind"] = before["kind"] }
         if new.content.hasSameBytes(as: old.content), new.title.hasSameBytes(as: old.title) {
@@ -85,7 +86,8 @@ public enum MessageRow {
 
     /// Titles are unique in a namespace, so a further message of one title is stored under a longer one.
     static func apart(_ command: StoreCommand) -> StoreCommand {
-        var (message, metadata) = (command, MetadataFields.object(command.metadata) ?? JSONObject())
+        var message = command
+        var metadata = MetadataFields.object(command.metadata) ?? JSONObject()
         metadata[subjectKey] = .string(command.title)
         message.metadata = metadata.text
         message.title = "\(String(command.title.unicodeScalars.prefix(subjectScalarsMax))) (\(command.id))"

@@ -1,7 +1,6 @@
 /// Every command passes here before it is applied, and is asked what it may reach and whether policies allow it.
 ///
 /// The list has no default, so a new command cannot be added without saying how the rules hold for it.
-
 extension ApplyContext {
     /// - Returns: nil when the command may go on.
     func refusal(atDoorOf command: Command) throws(StoreError) -> Outcome? {

@@ -1,5 +1,4 @@
 /// Links outlast a stay of their memories in the archive, and keep the spans in which they were valid before.
-
 extension LinkKey {
     /// Told to other stores as the end of a link that is valid again. Earlier builds take it as an end far away.
     public static let openEnd = "2262-01-01T00:00:00+00:00"

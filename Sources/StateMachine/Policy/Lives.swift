@@ -1,5 +1,4 @@
 /// A life that somebody set ends when they said. A usual life only ever grows, and one that is over holds no title.
-
 extension ApplyContext {
     func isLifeSet(id: String, end: String?) throws(StoreError) -> Bool {
         guard meta.hasRules, let end else { return false }

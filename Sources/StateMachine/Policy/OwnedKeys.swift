@@ -2,7 +2,6 @@
 ///
 /// A request and its retry may be proposed on both sides of the entry that raises the level to 4, in either order. So
 /// each looks for the other's form of the key too, and the write still happens once.
-
 extension Idempotency {
     /// No key holds a line feed, so keys with an owner are apart from those without.
     func owned(by envelope: CommandEnvelope) -> Idempotency {

@@ -1,5 +1,4 @@
 /// The one rule of policy: a request is judged by what it does to a memory, whichever route it came by.
-
 extension Verdict {
     /// The stricter of two.
     func and(_ other: Verdict) -> Verdict {

@@ -66,7 +66,9 @@ extension QueryParts {
         require(columns.namespace, within: sight.namespaces)
         if let origin = columns.origin { require(origin, within: sight.namespaces) }
         guard let position = sight.position else { return }
-        let (rule, scope, name) = (Visibility(from: position), columns.scope, columns.namespace)
+        let rule = Visibility(from: position)
+        let scope = columns.scope
+        let name = columns.namespace
         var condition = "\(scope) = 'collective' OR (\(name) = ? AND \(scope) IN ('private', 'team', 'unit', 'org'))"
         var texts = [rule.own]
         for (shared, root) in rule.shared {

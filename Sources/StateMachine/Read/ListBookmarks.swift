@@ -1,9 +1,9 @@
+import Synchronization
+
 /// Where recent pages of lists ended, so that the page at the next `offset` need not pass all rows before it again.
 ///
 /// Without them, reading a list page by page costs the square of its length. A bookmark holds only for the state in
 /// which it was made, so it never changes an answer.
-import Synchronization
-
 final class ListBookmarks: Sendable {
     struct Place: Hashable {
         /// What decides which rows are in the list, as bytes, because SQL tells apart what Unicode calls the same.
@@ -46,7 +46,8 @@ extension StoreReader {
             conditions: conditions(of: query, now: "").bytes, appliedIndex: appliedIndex, offset: query.offset)
         var query = query
         if let bookmark = index.listBookmarks[place], try !expiresAny(between: bookmark.now, and: now) {
-            (query.after, query.offset) = (bookmark.last, 0)
+            query.after = bookmark.last
+            query.offset = 0
         }
         let found = try rows(query)
         guard let last = try found.last.flatMap(position(of:)) else { return found }

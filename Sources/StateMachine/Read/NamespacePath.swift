@@ -1,7 +1,6 @@
 /// Namespaces as paths: ancestors and depth.
 ///
 /// Paths are never normalised: `a//b` stays what the caller said.
-
 enum NamespacePath {
     /// Deeper paths than validation admits are cut here, so that hostile text costs nothing.
     static let ancestorsMax = 64

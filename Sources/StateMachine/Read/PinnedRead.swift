@@ -1,10 +1,10 @@
+import CSQLite
+import Synchronization
+
 /// One state of the store, kept beyond the read that saw it, so that a large answer can be made piece by piece.
 ///
 /// It is an open read transaction on a connection that has left the pool, and ends with its last reference. It costs
 /// almost no memory, but SQLite cannot reuse its write-ahead file meanwhile, so number and growth are bounded.
-import CSQLite
-import Synchronization
-
 public final class PinnedRead: Sendable {
     private final class Kept: @unchecked Sendable {
         // Sendable: a read sets `State.lastUse` to nil while it has the connection, so no second one can begin. The

@@ -1,6 +1,6 @@
-/// What can be asked of the store, and what it answers.
-///
-/// These are plain values. Each interface applies its own defaults and limits.
+// What can be asked of the store, and what it answers.
+//
+// These are plain values. Each interface applies its own defaults and limits.
 
 /// The answer to an id or a prefix of one.
 public enum MemoryLookup: Hashable, Sendable {

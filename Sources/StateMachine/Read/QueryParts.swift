@@ -1,7 +1,6 @@
 /// Conditions of a query with their arguments in step.
 ///
 /// The SQL is composed of fixed parts. A caller's text goes in only as an argument, so that it cannot inject SQL.
-
 struct QueryParts {
     enum Argument {
         case text(String)

@@ -1,6 +1,7 @@
-/// Breaks a read off in the middle of a query, by SQLite's progress handler.
 import CSQLite
 
+/// Breaks a read off in the middle of a query, by SQLite's progress handler.
+///
 /// It is used by the one thread that reads.
 public final class ReadInterruption {
     private let isDue: () -> Bool

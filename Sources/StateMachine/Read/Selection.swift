@@ -1,5 +1,5 @@
-/// Rows that were chosen but not read yet. A page of large memories can be far larger than what one request may hold,
-/// so choosing and reading are apart. A selection holds only for the state in which it was made.
+// Rows that were chosen but not read yet. A page of large memories can be far larger than what one request may hold,
+// so choosing and reading are apart. A selection holds only for the state in which it was made.
 
 /// A row that knows roughly how much memory it takes.
 public protocol WeighedRow: Sendable {
@@ -20,7 +20,9 @@ public struct Selection<Row: WeighedRow>: Sendable {
 
     public var cursor: RowCursor<Row> {
         RowCursor { (reader, bytesMax) throws(StoreError) in
-            var (rows, bytes, rest) = ([Row](), 0, self)
+            var rows = [Row]()
+            var bytes = 0
+            var rest = self
             while bytes < bytesMax, let number = rest.numbers.popFirst() {
                 let row = try load(reader, number)
                 bytes += row.weightBytes

@@ -1,7 +1,7 @@
-/// The content of whole tables as digests, and row by row, for whoever compares nodes.
-///
-/// These queries read everything, so they are for an operator and not for the way of a request. They never
-/// give out what a row holds: digests only.
+// The content of whole tables as digests, and row by row, for whoever compares nodes.
+//
+// These queries read everything, so they are for an operator and not for the way of a request. They never
+// give out what a row holds: digests only.
 
 public struct TableDigest: Hashable, Sendable {
     public var table: String

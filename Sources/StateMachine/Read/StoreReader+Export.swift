@@ -1,4 +1,5 @@
-/// Everything beside the live memories, as the rows of an export. Each list is read by its key, so it can be of any size.
+// Everything beside the live memories, as the rows of an export. Each list is read by its key, so it can be of any size.
+
 import JSON
 
 public struct ExportedRow: WeighedRow {
@@ -48,7 +49,8 @@ private struct ExportSource: Sendable {
                     bytes += row.weightBytes
                     last = source.key.indices.map { statement.value(Int32($0)) }
                 }
-                (left, last) = (left.dropFirst(), [])
+                left = left.dropFirst()
+                last = []
             }
             return (rows, nil)
         }
@@ -83,7 +85,8 @@ extension StoreReader {
             source.parts.requireVisible(from: sight, ids: ids, orArchived: true)
             return source
         }
-        var (live, ended) = (visible(ExportSource(.links), ends), visible(ExportSource(.links), ends))
+        var live = visible(ExportSource(.links), ends)
+        var ended = visible(ExportSource(.links), ends)
         let hasEnded = ends.map { "EXISTS (SELECT 1 FROM memories WHERE \(QueryParts.hasID($0)) AND expires_at <= ?)" }
             .joined(separator: " OR ")
         live.parts.require("NOT (\(hasEnded))", .text(now), .text(now))
@@ -126,7 +129,8 @@ extension StoreReader {
             object["archive_reason"] = .string(reason)
             return object
         }
-        var (archive, expired) = (ExportSource(.archive), ExportSource(.archive))
+        var archive = ExportSource(.archive)
+        var expired = ExportSource(.archive)
         archive.parts.requireVisible(from: sight, in: .archive)
         archive.form = { (statement, _) throws(StoreError) in
             let row = ArchivedMemory(statement)

@@ -1,6 +1,6 @@
-/// Links, timelines and walks over the graph.
-///
-/// The cost of a walk must stay within its bounds, whatever the shape of the graph.
+// Links, timelines and walks over the graph.
+//
+// The cost of a walk must stay within its bounds, whatever the shape of the graph.
 
 public struct Link: Hashable, Sendable {
     public var sourceID: String

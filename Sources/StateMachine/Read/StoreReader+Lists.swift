@@ -1,6 +1,7 @@
-/// Lists beside the memories: archive, agents, pending actions, entities, subscriptions, the whole for an export.
-///
-/// Every page is bounded, and every order has the id or number as its last key to break ties.
+// Lists beside the memories: archive, agents, pending actions, entities, subscriptions, the whole for an export.
+//
+// Every page is bounded, and every order has the id or number as its last key to break ties.
+
 import JSON
 
 public struct AgentRegistration: Hashable, Sendable {

@@ -1,7 +1,6 @@
 /// The list of memories: by priority, then most recently updated, then id.
 ///
 /// A page behind a cursor costs what the first page does, and a filter by a tag reads only rows that may have it.
-
 extension StoreReader {
     /// Live rows by priority, then most recently updated, then id.
     /// - Parameter now: the reader's time as text; rows with `expires_at` at or before it are not live.
@@ -19,7 +18,8 @@ extension StoreReader {
         let mayHaveTag = query.tag.flatMap(test(forTag:))
         if mayHaveTag != nil { parts.require("row_passes(row)") }
         return try database.rowTest.with(mayHaveTag ?? { _ in true }) { () throws(StoreError) in
-            var (found, offset) = ([Int64](), Int64(max(0, query.offset)))
+            var found = [Int64]()
+            var offset = Int64(max(0, query.offset))
             for stretch in Self.stretches(of: query) {
                 let wanted = Self.limit(query.limit) - Int64(found.count)
                 guard wanted > 0 else { break }
@@ -60,7 +60,8 @@ extension StoreReader {
         let priority = QueryParts.Argument.integer(Int64(after.priority))
         let later: [QueryParts.Argument] = [priority, .text(after.updatedAt), .text(after.updatedAt), .text(after.id)]
         let restOfPriority = "priority = ? AND updated_at <= ? AND (updated_at < ? OR id > ?)"
-        var (rest, lower) = (QueryParts(), QueryParts())
+        var rest = QueryParts()
+        var lower = QueryParts()
         // An offset may reach from one piece into the next, so it gets them as one.
         guard query.offset <= 0 else {
             rest.require("priority <= ? AND (priority < ? OR (\(restOfPriority)))", with: [priority, priority] + later)

@@ -1,7 +1,6 @@
 /// What the leader needs to know of stored vectors: which memories lack passages, and whose vectors nobody uses.
 ///
 /// The table `vectors` has no index by model, and reading all of it takes long. Each query here reads a bounded part.
-
 extension StoreReader {
     /// The long ones of the memories with row numbers in a range.
     /// - Returns: nil when no memory from there on has a vector in the table `vectors`. Only those can lack passages.

@@ -1,7 +1,7 @@
-/// Namespaces: how many memories each has, their tree, their standards.
-///
-/// These reads follow the chain along which standards are inherited, but enforce no policy. That is done when a command
-/// is applied.
+// Namespaces: how many memories each has, their tree, their standards.
+//
+// These reads follow the chain along which standards are inherited, but enforce no policy. That is done when a command
+// is applied.
 
 /// A node of the tree of namespaces.
 public struct NamespaceNode: Hashable, Sendable {

@@ -1,7 +1,6 @@
 /// Counts for people.
 ///
 /// Memories are counted from a narrow index, so that the rows themselves need not be read.
-
 extension StoreReader {
     /// - Parameter now: the reader's time as text.
     public func stats(now: String) throws(StoreError) -> StoreStats {

@@ -2,7 +2,6 @@
 ///
 /// The index of lists has the times of each priority in order, and a page is merged from those. This order must not get
 /// an index of its own: every write would pay for it, and a store of a million rows would stand still while it is made.
-
 extension StoreReader {
     /// Pages of any size, also among rows of one time.
     /// - Parameters:

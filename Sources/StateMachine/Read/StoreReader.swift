@@ -2,7 +2,6 @@
 ///
 /// Lookups and lists are here, and ranking is in the extensions. A reader never writes or reads a clock, and must not
 /// outlive the call of `MemoryStore.read` that lent it.
-
 public struct StoreReader {
     let database: Database
     /// Everything up to here is in what this reader sees.

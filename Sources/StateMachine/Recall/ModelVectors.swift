@@ -1,8 +1,8 @@
+import VectorIndex
+
 /// What recall keeps in memory for one model: its vectors, and which rows wait for theirs.
 ///
 /// A node has one of these, and two while the cluster changes its model. Each is used under the lock of `RecallIndex`.
-import VectorIndex
-
 struct ModelVectors {
     let model: VectorModel
     /// Where the vectors are kept between starts; nil: nowhere.

@@ -28,7 +28,8 @@ struct NoticedRows {
 
     mutating func remove(_ row: Int64) {
         guard waiting.remove(row) != nil, waiting.isEmpty else { return }
-        (queue, head) = ([], 0)
+        queue = []
+        head = 0
     }
 
     /// As long a walk as there were additions since the last one.

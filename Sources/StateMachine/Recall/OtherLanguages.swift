@@ -2,7 +2,6 @@
 ///
 /// Question words are rare among statements, so the text rank takes *wer* or *pourquoi* for the most telling word of a
 /// question. They are left out here, as `RecallTerms` does with the English ones.
-
 enum OtherLanguages {
     /// A longer text is judged by its beginning and keeps all its words.
     private static let scalarsMax = 1_000
@@ -14,7 +13,8 @@ enum OtherLanguages {
         let written = String(scalars).lowercased().split(whereSeparator: \.isWhitespace)
         let parts = written.map(parts(of:))
         let counts = fillers.map { list in parts.joined().count(where: list.contains) }
-        let (best, english) = (counts.max() ?? 0, parts.joined().count(where: RecallTerms.fillers.contains))
+        let best = counts.max() ?? 0
+        let english = parts.joined().count(where: RecallTerms.fillers.contains)
         let letters = scalars.filter(\.properties.isAlphabetic)
         // One word may be a chance, as in *die casting*.
         let isKnown = best > english && (best > 1 || question.hasSuffix("?") || letters.contains { !$0.isASCII })

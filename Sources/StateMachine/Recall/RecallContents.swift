@@ -1,10 +1,10 @@
+import VectorIndex
+
 /// What a start reads into memory: the facts of all rows, and their vectors, from the file that an earlier run left as
 /// far as it goes and from the database for the rest.
 ///
 /// The result must be what the database says, whatever the file holds. A file that is ahead of the database is not
 /// trusted, because it shows effects that are not there yet.
-import VectorIndex
-
 struct RecallContents {
     var state = RecallIndex.State()
     /// What became of the file, for people.

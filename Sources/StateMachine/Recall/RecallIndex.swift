@@ -1,12 +1,12 @@
+import Synchronization
+import VectorIndex
+
 /// What recall keeps in memory beside the database: the facts of every row, and the vectors of the node's models.
 ///
 /// A transaction's changes are taken in after its COMMIT and before anybody is told of it, so a read that waited for a
 /// log index finds here all that was applied up to it. What happens meanwhile can put this state ahead of or behind a
 /// reader's SQLite snapshot. So it only proposes candidates, and the reader takes no row that its snapshot does not
 /// hold.
-import Synchronization
-import VectorIndex
-
 final class RecallIndex: Sendable {
     struct State {
         var directory = RowDirectory()

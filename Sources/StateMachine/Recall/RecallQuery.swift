@@ -1,7 +1,6 @@
 /// What can be asked of recall, and what it answers.
 ///
 /// These are plain values. Each interface applies its own defaults and limits.
-
 public struct RecallQuery: Hashable, Sendable {
     /// How candidates are found and ordered.
     public enum Ranking: String, Sendable, CaseIterable {

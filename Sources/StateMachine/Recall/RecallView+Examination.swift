@@ -1,7 +1,6 @@
 /// Whether what recall keeps in memory is what the database says.
 ///
 /// The comparison is for tests and drills, and must stay off the path of requests.
-
 extension RecallView {
     /// In words, the first few; nothing when both hold the same.
     func differences(from other: RecallView) -> [String] {

@@ -1,8 +1,8 @@
+import VectorIndex
+
 /// One state of what recall keeps in memory, for the length of a read.
 ///
 /// Filters meet the nearest-neighbour search here. The view must never keep back a row that may pass.
-import VectorIndex
-
 struct RecallView {
     var directory: RowDirectory
     let vectors: RowVectors?

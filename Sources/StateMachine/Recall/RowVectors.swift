@@ -1,11 +1,11 @@
+import VectorIndex
+
 /// The vectors of rows: the nearest-neighbour index, and where in it each row is.
 ///
 /// A copy is what a read works with: its table of slots stands still, the index behind it goes on. What the index was
 /// given since is met again by key (`SlotsAfter`), so a row whose vector is replaced during a search is found with the
 /// old or the new one.
 /// All vectors must be of one model. They go in at unit length, padded to what the kernels want.
-import VectorIndex
-
 struct RowVectors {
     let index: VectorIndex
     private(set) var slots = SlotTable()

@@ -2,7 +2,6 @@
 ///
 /// A memory that consists of little else is near to every question about that store, and answers none. So a memory
 /// loses by being more like this crowd than its members are on average, and gains by being less like it.
-
 struct SharedMeaning {
     /// The mean of fewer memories is a subject of its own rather than a background.
     static let crowdMin = 20

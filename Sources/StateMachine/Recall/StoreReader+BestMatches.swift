@@ -1,7 +1,7 @@
-/// The best matches of a text query by the formulas of v0.6.3, for search and for `ranking=compat`.
-///
-/// The answer is that of scoring every match and sorting them. But reading a row costs many times as much as passing it
-/// in the text index. So a row is read only if what is in memory of it may beat the worst of the best so far.
+// The best matches of a text query by the formulas of v0.6.3, for search and for `ranking=compat`.
+//
+// The answer is that of scoring every match and sorting them. But reading a row costs many times as much as passing it
+// in the text index. So a row is read only if what is in memory of it may beat the worst of the best so far.
 
 struct ScoredMatch {
     var row: Int64
@@ -78,7 +78,8 @@ extension StoreReader {
         var lasting = wanted
         lasting.tier = nil
         // Making the filter may take a look at every namespace, which pays only for more matches than there are of those.
-        var (filter, unfilteredCount) = (RowFilter?.none, settled.directory.namespaces.count)
+        var filter = RowFilter?.none
+        var unfilteredCount = settled.directory.namespaces.count
         let bonuses = formula == .recall ? Self.tierBonuses : Self.tierBonuses.map { _ in 0 }
         return { row in
             guard let packed = settled[row] else { return OwnRank.Facts() }

@@ -1,15 +1,9 @@
+import Glibc
+
 /// Recall as v0.6.3 ranks it.
 ///
 /// The keyword and hybrid formulas (semantics §3.3, §3.5) must stay those of v0.6.3. Improvements belong in
 /// `ranking=default`.
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
-
 extension StoreReader {
     private enum Compat {
         /// Cosines of vector hits that matched no word count from here on.

@@ -1,16 +1,10 @@
+import Glibc
+
 /// The default ranking: words and meaning together, and a share from what stands beside a good match.
 ///
 /// docs/recall.md says how the candidates and weights were found. Nothing that changes with use counts, because a
 /// memory does not become a better answer by being recalled. The number of rows scored is bounded however common the
 /// words are, yet the answer is never empty while a row that passes holds one of them.
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
-
 extension StoreReader {
     enum Weights {
         /// The cosine has this share; the rest is for the words.

@@ -2,7 +2,6 @@
 ///
 /// Words and meaning count as they do between memories. Words are looked for in all passages, also in those of a very
 /// long memory that have no vector.
-
 extension StoreReader {
     /// Content whose words are read for one answer, which takes some milliseconds. Beyond it meaning alone decides.
     private static let passageBytesMax = 512 << 10

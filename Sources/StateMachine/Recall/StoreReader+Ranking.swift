@@ -1,7 +1,7 @@
-/// What search and recall share: the conditions as SQL, the weights of v0.6.3, the way from candidates to an answer.
-///
-/// The formulas are those of v0.6.3 (semantics §3.3, §3.6, §3.7), with `id` as the last key of every order. Nothing
-/// here reads a clock: `now` is an argument.
+// What search and recall share: the conditions as SQL, the weights of v0.6.3, the way from candidates to an answer.
+//
+// The formulas are those of v0.6.3 (semantics §3.3, §3.6, §3.7), with `id` as the last key of every order. Nothing
+// here reads a clock: `now` is an argument.
 
 /// A row on its way into an answer.
 struct RecallCandidate {
@@ -104,7 +104,8 @@ extension StoreReader {
         var parts = conditions(of: query, now: now)
         parts.require("memories.row = ?")
         let statement = try database.statement("SELECT 1 FROM memories \(parts.whereClause)")
-        var (exact, passing) = (view, [Int64]())
+        var exact = view
+        var passing = [Int64]()
         view.eachPassing(RowFilter(query, now: now, directory: view.directory)) { passing.append($0) }
         for row in passing where try rows(statement, parts.arguments + [.integer(row)]).isEmpty {
             exact.directory.hide(row)

@@ -8,7 +8,6 @@
 /// first among equals), and older rows are not found. Where rows of other namespaces are among those matches, the
 /// namespace's own rows are read as well, so that a busy neighbour does not silence the hint. Rows of the open
 /// transaction are not in the text index yet, and come from `UncommittedTexts`.
-
 extension StoreReader {
     public static let exactRowsMax: Int64 = 1_000
     static let recentMatchesMax = 64
@@ -58,7 +57,8 @@ extension StoreReader {
         defer { statement.reset() }
         try statement.bind(own.arguments + [.text(match), .integer(Int64(StoreReader.recentMatchesMax))])
         let wanted = TitleWords(title)
-        var (shared, matches) = ([Int64: Int](minimumCapacity: StoreReader.recentMatchesMax), 0)
+        var shared = [Int64: Int](minimumCapacity: StoreReader.recentMatchesMax)
+        var matches = 0
         while try statement.step() {
             matches += 1
             guard statement.int64(2) == 1 else { continue }
@@ -83,7 +83,9 @@ extension StoreReader {
         try matches.bind(1, match)
         let titles = try database.statement("SELECT title FROM memories \(own.whereClause) AND row = ?")
         let wanted = TitleWords(title)
-        var (shared, read, passed) = ([Int64: Int](), 0, 0)
+        var shared = [Int64: Int]()
+        var read = 0
+        var passed = 0
         while read < Self.recentMatchesMax, passed < Self.passedMatchesMax, try matches.step() {
             let row = matches.int64(0)
             guard let packed = directory.packed(row), reaches(directory.namespaces[Int(packed.namespace) - 1].name)
@@ -135,7 +137,8 @@ extension StoreReader {
             try statement.bind(own.arguments + [.text(namespace)] + more)
             var left = StoreReader.recentMatchesMax / 2
             while left > 0, try statement.step() {
-                let (row, count) = (statement.int64(0), statement.withBytes(1) { wanted.sharedCount(with: $0) })
+                let row = statement.int64(0)
+                let count = statement.withBytes(1) { wanted.sharedCount(with: $0) }
                 guard count > 0, statement.int64(2) == 1 else { continue }
                 shared[row] = shared[row] ?? (isTitle ? count : 0)
                 left -= 1

@@ -1,7 +1,6 @@
 /// Vectors by themselves: which texts want one, and what is nearest to one.
 ///
 /// These queries never compute a vector.
-
 extension StoreReader {
     /// What of each row is embedded, as far as the rows are there: `Passages.embeddedTexts`.
     public func embeddedTexts(rows: [Int64]) throws(StoreError) -> [(id: String, texts: [String])] {
@@ -61,7 +60,8 @@ extension StoreReader {
         var view = index.view(of: late.model)
         if !hasPassages { view.passagesMax = 1 }
         guard !view.awaiting.isEmpty, !late.areFinal || !late.vectors.isEmpty else { return (view, []) }
-        var (first, later) = ([String](), [String]())
+        var first = [String]()
+        var later = [String]()
         var laterLeft = hasPassages && database.hasModelTables ? LateVectors.laterPassagesMax : 0
         // Nobody waits for the vectors of rows that they could not be given.
         let filter = RowFilter(query, now: now, directory: view.directory)

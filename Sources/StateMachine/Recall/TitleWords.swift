@@ -36,10 +36,13 @@ struct TitleWords {
     /// FNV-1a of each word.
     private static func forEachWord(_ bytes: UnsafeRawBufferPointer, _ body: (UInt64) -> Void) {
         let start: UInt64 = 0xCBF2_9CE4_8422_2325
-        var (hash, before) = (start, UInt32(0))
-        var (decoder, rest) = (UTF8(), bytes.makeIterator())
+        var hash = start
+        var before = UInt32(0)
+        var decoder = UTF8()
+        var rest = bytes.makeIterator()
         while case .scalarValue(let scalar) = decoder.decode(&rest) {
-            var (letter, paired) = (UInt32(0), UInt32(0))
+            var letter = UInt32(0)
+            var paired = UInt32(0)
             switch scalar.value {
             case 0x61...0x7A, 0x30...0x39: letter = scalar.value
             case 0x41...0x5A: letter = scalar.value | 0x20

@@ -2,7 +2,6 @@
 ///
 /// To the reranker *Ana: I moved* and *Ben: You moved, Ana?* are equally about Ana, and the second is more like the
 /// question.
-
 public enum Turns {
     /// A speaker is named within so many bytes of the beginning.
     private static let headingBytes = 80
@@ -62,7 +61,8 @@ public enum Turns {
     /// In lower case: *ana* of `Ana: …`, `[8 May] Ana Lee: …`, `Ana (10:30): …` and `8 May 2023, Ana: …`.
     private static func speaker(of content: String) -> String? {
         let start = plainMarks(content.utf8.prefix(headingBytes))
-        var (heading, depth) = ([UInt8](), 0)
+        var heading = [UInt8]()
+        var depth = 0
         for (byte, next) in zip(start, start.dropFirst()) {
             if "[(".utf8.contains(byte) { depth += 1 }
             if depth == 0, byte == UInt8(ascii: ":"), next <= UInt8(ascii: " ") {

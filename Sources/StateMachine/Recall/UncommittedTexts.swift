@@ -1,9 +1,9 @@
+import Synchronization
+
 /// The texts of the open transaction, for the one read that must not force its commit: the look for similar titles.
 ///
 /// Each transaction has a list of its own, which keeps its rows after the commit. A reader takes the list before its
 /// snapshot of the database, so a row may be in both but never in neither.
-import Synchronization
-
 final class UncommittedTexts: Sendable {
     struct Match {
         var row: Int64

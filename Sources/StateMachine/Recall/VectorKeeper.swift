@@ -1,18 +1,11 @@
+import Glibc
+import Synchronization
+import VectorIndex
+
 /// The thread that works for the index of vectors behind the store's back: links new vectors into the graph, makes room
 /// where many were removed, and writes the file that the next start reads.
 ///
 /// The thread must never hold up apply or a read. Only `stop` waits for it.
-import Synchronization
-import VectorIndex
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
-
 final class VectorKeeper: @unchecked Sendable {
     // Sendable: `thread` is written by `start` and read by `stop`, which the owner calls in this order, once each;
     // `saveNotBefore` and `compactNotBefore` belong to the thread; the rest locks itself or never changes.
@@ -67,13 +60,8 @@ final class VectorKeeper: @unchecked Sendable {
 
     func start() throws(StoreError) {
         let argument = Unmanaged.passRetained(self).toOpaque()
-        #if canImport(Darwin)
-        var created: pthread_t?
-        let code = pthread_create(&created, nil, { VectorKeeper.main($0) }, argument)
-        #else
         var created = pthread_t()
         let code = pthread_create(&created, nil, { VectorKeeper.main($0) }, argument)
-        #endif
         guard code == 0 else {
             Unmanaged<VectorKeeper>.fromOpaque(argument).release()
             throw PosixStoreFiles.failure("start the thread that links vectors", code)
@@ -91,12 +79,10 @@ final class VectorKeeper: @unchecked Sendable {
     private static func main(_ argument: UnsafeMutableRawPointer?) -> UnsafeMutableRawPointer? {
         guard let argument else { return nil }
         let keeper = Unmanaged<VectorKeeper>.fromOpaque(argument).takeRetainedValue()
-        #if canImport(Glibc)
         // This lowers the priority of this thread alone: requests come first where cores are few.
         if setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10) != 0 {
             keeper.note("the thread that links vectors could not be made less urgent")
         }
-        #endif
         keeper.run()
         return nil
     }

@@ -1,10 +1,10 @@
+import Synchronization
+
 /// How many rows hold the most common words, remembered: counting such a word anew reads its whole list in the text
 /// index, which for a word of every other row takes longer than the rest of a recall.
 ///
 /// Counts are kept until they are too old, and their number must not grow with the vocabulary. The count of a rare word
 /// is not kept, because a few new rows change it by much.
-import Synchronization
-
 final class WordCounts: Sendable {
     private struct Known {
         var rows: Int

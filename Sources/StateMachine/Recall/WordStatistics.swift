@@ -2,7 +2,6 @@
 ///
 /// The counts are FTS5's own statistics, read through a table of the connection. A lookup costs as much as walking the
 /// word's rows, so ask only about words that somebody searches for.
-
 extension StoreReader {
     /// - Returns: rows with this word, expired ones included.
     func rowCount(ofWord word: String) throws(StoreError) -> Int {

@@ -1,6 +1,5 @@
 /// A new node is read, and may apply writes of memories, before its log has brought the tables of schema 3. Until then
 /// those tables read as empty, so that no query has to ask whether they are there.
-
 extension Database {
     func hasStandIn(for table: Table) -> Bool {
         schemaVersion < BaselineSchema.version && Table.ofBaseline.contains { $0.number == table.number }

@@ -2,7 +2,6 @@
 ///
 /// A migration runs inside the transaction of the entry that raised the level, so a replica has all of it or none, and
 /// a snapshot carries it. It must never run at another moment, such as a start, or replicas would differ at one index.
-
 enum Migration {
     /// The schema that commands of a feature level need.
     static func schemaVersion(featureLevel: UInt16) -> Int64 {

@@ -1,5 +1,4 @@
 /// The replicated tables of feature level 4, and the step that makes them.
-
 extension Table {
     /// The ends that somebody chose. A row counts as long as its memory has exactly this end.
     static let setLives = Table(19, "set_lives", key: ["memory_id"], ["expires_at"])

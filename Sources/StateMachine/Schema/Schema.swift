@@ -2,7 +2,6 @@
 ///
 /// This file defines the versions of the schema and the one row of `meta`. The schema must not use triggers, because
 /// they make FTS5 flush its pending terms for every row (docs/decisions/002-sqlite-c-api.md).
-
 enum Schema {
     /// Stored in `meta`; a database of a version outside these is refused. A store begins with the least and is
     /// migrated by the log (`Migration`).

@@ -1,7 +1,6 @@
 /// The replicated tables of feature level 2, as values: names, columns, keys.
 ///
 /// Their rows may be written only through `ApplyContext.insert`, `update` and `remove`, because those tell the digest.
-
 struct Table: Sendable {
     /// In the digest; never reused.
     let number: UInt8

@@ -1,18 +1,11 @@
+import CSQLite
+import Glibc
+import Synchronization
+
 /// Moves the write-ahead file into the database on a thread of its own, so that applies go on meanwhile and the apply
 /// lane has only the rest to move.
 ///
 /// One thread runs at a time, with its own connection. The deinit waits for it, so that it cannot outlive its owner.
-import CSQLite
-import Synchronization
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
-
 final class BackgroundCheckpoint {
     private final class Work: Sendable {
         let generation: Generation
@@ -66,15 +59,9 @@ final class BackgroundCheckpoint {
             return
         }
         let argument = Unmanaged.passRetained(work).toOpaque()
-        #if canImport(Darwin)
-        var created: pthread_t?
-        let code = pthread_create(&created, nil, { BackgroundCheckpoint.main($0) }, argument)
-        let thread = created
-        #else
         var created = pthread_t()
         let code = pthread_create(&created, nil, { BackgroundCheckpoint.main($0) }, argument)
         let thread: pthread_t? = created
-        #endif
         guard code == 0, let thread else {
             Unmanaged<Work>.fromOpaque(argument).release()
             throw PosixStoreFiles.failure("start the checkpoint thread", code)

@@ -1,9 +1,9 @@
-/// One SQLite connection with its prepared statements.
-///
-/// It is opened without SQLite's own mutex, so only one thread may use it at a time.
 import CPageChecksums
 import CSQLite
 
+/// One SQLite connection with its prepared statements.
+///
+/// It is opened without SQLite's own mutex, so only one thread may use it at a time.
 final class Database {
     enum Mode {
         case readWrite

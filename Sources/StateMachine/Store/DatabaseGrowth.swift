@@ -1,9 +1,9 @@
+import Synchronization
+
 /// What the database file still has to grow by to take in its write-ahead file.
 ///
 /// That room is not free for anything else. Only a checkpoint empties the write-ahead file, so a disk on which the
 /// checkpoint no longer fits would stay full for good.
-import Synchronization
-
 final class DatabaseGrowth: Sendable {
     private let files: any StoreFiles
     private let target = Mutex<(path: String, bytes: UInt64)?>(nil)

@@ -1,8 +1,8 @@
-/// Snapshots that arrive piece by piece: what is stored of one outlives the transfer and the process, so that the next
-/// transfer of the same bytes goes on behind it.
-///
-/// Beside the file `incoming-N` stands `incoming-N.state`: which snapshot it is, and up to where it is durable. There
-/// is at most one such pair at a time. A byte counts as stored only once a power cut cannot take it.
+// Snapshots that arrive piece by piece: what is stored of one outlives the transfer and the process, so that the next
+// transfer of the same bytes goes on behind it.
+//
+// Beside the file `incoming-N` stands `incoming-N.state`: which snapshot it is, and up to where it is durable. There
+// is at most one such pair at a time. A byte counts as stored only once a power cut cannot take it.
 
 /// A snapshot by its content.
 public struct SnapshotContent: Hashable, Sendable {

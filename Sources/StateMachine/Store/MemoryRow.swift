@@ -1,16 +1,9 @@
+import Glibc
+import JSON
+
 /// A row of `memories` as a value, and the columns computed from metadata.
 ///
 /// The order of the columns is defined here. Conversion must never silently drop or repair a field on the way in.
-import JSON
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
-
 struct MemoryRow {
     var row: Int64
     var memory: Memory

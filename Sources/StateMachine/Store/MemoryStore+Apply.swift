@@ -3,7 +3,6 @@
 /// The log is the durable truth, so an answer needs an entry's outcome and not a commit. A commit costs many times
 /// what a small entry does. So small writes share one transaction until somebody reads, a bound is reached, or the
 /// apply lane calls `endTransaction`. Outcomes depend on the log alone, so a transaction that is lost changes none.
-
 extension MemoryStore {
     /// A reader may have to wait for the batch under way, so only small commands join an open transaction.
     private static let lightCommandBytesMax = 16 << 10

@@ -1,5 +1,4 @@
 /// Lends readers. Each sees one committed state, which holds every entry that was answered before the call.
-
 extension MemoryStore {
     /// Runs `body` on one consistent state. Blocks while all connections are lent or a transaction is committed for it,
     /// so call it on a thread for that.

@@ -1,6 +1,7 @@
-/// What a quiet node does so that deleted memories cost neither time nor room.
-///
-/// Each node tidies by itself: no row changes, only where SQLite keeps it, so digests and answers stay as they are.
+// What a quiet node does so that deleted memories cost neither time nor room.
+//
+// Each node tidies by itself: no row changes, only where SQLite keeps it, so digests and answers stay as they are.
+
 import CSQLite
 
 /// What one step of tidying did.

@@ -2,7 +2,6 @@
 ///
 /// A file must never be where a snapshot of another cluster could be read beside it: it lies in the
 /// generation, and goes with it. Where a model is optional, nil stands for the first that is kept.
-
 extension MemoryStore {
     /// Says whose vectors a start reads into memory.
     /// - Parameter stored: the tags of the models that the store has vectors of.
@@ -25,14 +24,16 @@ extension MemoryStore {
 
     /// What a start reads. It removes the files of other models, and what a crash left half-written.
     static func recallContents(_ writer: Writer, models: [VectorModel]) throws(StoreError) -> RecallContents {
-        let (generation, files) = (writer.generation, writer.generation.directory.files)
+        let generation = writer.generation
+        let files = writer.generation.directory.files
         var sources: [RecallContents.Source] = []
         for model in models {
             let path = try vectorPath(generation, model: model)
             let hasFile = try path.map { (path) throws(StoreError) in try files.exists(path) } ?? false
             sources.append(RecallContents.Source(model: model, path: path, hasFile: hasFile))
         }
-        let (directory, paths) = (generation.directory.generationPath(generation.number), sources.compactMap(\.path))
+        let directory = generation.directory.generationPath(generation.number)
+        let paths = sources.compactMap(\.path)
         if !paths.isEmpty {
             for name in try files.names(in: directory)
             where name.hasPrefix(vectorPrefix) && !paths.contains(directory + "/" + name) {

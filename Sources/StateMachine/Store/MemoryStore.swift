@@ -1,8 +1,8 @@
+import Synchronization
+
 /// The replicated memory store of one node: applies the log to SQLite, serves reads, makes and installs snapshots.
 ///
 /// The store holds its directory and connections, and knows nothing of leaders, clocks or the network.
-import Synchronization
-
 public final class MemoryStore: @unchecked Sendable {
     // Sendable: `writer`, `uncommitted`, `failure`, `outgoing` and `outgoingAttempts` are used only by who has the `turn`.
     // `appliedState` is a lock, `pool` and `keeper` lock themselves, the rest never changes.

@@ -1,17 +1,10 @@
+import CPageChecksums
+import CSQLite
+import Glibc
+
 /// The files of the operating system: what the store runs on.
 ///
 /// The POSIX calls of this module are here. A failed sync is never ignored, because the data may not be durable.
-import CPageChecksums
-import CSQLite
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
-
 public struct PosixStoreFiles: StoreFiles {
     public init() {}
 
@@ -27,11 +20,7 @@ public struct PosixStoreFiles: StoreFiles {
 
     /// Empty unless this process may only write files up to some size.
     static var sizeLimitText: String {
-        #if canImport(Glibc)
         let resource = __rlimit_resource_t(RLIMIT_FSIZE.rawValue)
-        #else
-        let resource = RLIMIT_FSIZE
-        #endif
         var limit = rlimit()
         guard getrlimit(resource, &limit) == 0, limit.rlim_cur < Int64.max else { return "" }
         return "; ulimit -f allows files of \(limit.rlim_cur) bytes"

@@ -1,15 +1,9 @@
+import Glibc
+
 /// Read-only connections, lent to one thread at a time.
 ///
 /// Each is lent with what recall keeps in memory of its rows. Both must be of the same generation, and never of one
 /// that was replaced.
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
-
 final class ReaderPool: @unchecked Sendable {
     // Sendable: every stored `var` is read and written only between `lock` and `unlock` of `mutex`. A `Reader` is
     // reachable either from `idle` (under the mutex) or from the one caller it is lent to, never both.

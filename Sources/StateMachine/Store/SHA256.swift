@@ -1,8 +1,8 @@
+import COpenSSL
+
 /// SHA-256 through the system's libcrypto.
 ///
 /// An instance reuses one digest context, so it must not be shared between threads.
-import COpenSSL
-
 final class SHA256 {
     static let byteCount = 32
 

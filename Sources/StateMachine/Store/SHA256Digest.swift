@@ -1,6 +1,6 @@
-/// SHA-256 of bytes at hand, for callers outside the apply lane.
 import COpenSSL
 
+/// SHA-256 of bytes at hand, for callers outside the apply lane.
 public enum SHA256Digest {
     /// Takes the same time wherever two digests differ.
     public static func areEqual(_ left: [UInt8], _ right: [UInt8]) -> Bool {

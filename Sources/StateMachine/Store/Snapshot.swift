@@ -1,6 +1,7 @@
-/// Snapshots: copying a pinned state to a file, and installing a received file as a new generation.
-///
-/// A snapshot is never merged into existing data, and the store switches to it only when everything is durable.
+// Snapshots: copying a pinned state to a file, and installing a received file as a new generation.
+//
+// A snapshot is never merged into existing data, and the store switches to it only when everything is durable.
+
 import CSQLite
 import Failpoint
 import Synchronization

@@ -2,7 +2,6 @@
 ///
 /// These calls read what `prepareSnapshot` made and compute the digest of what arrived. They touch only files whose
 /// names the store's directory hands out for snapshots. They use no connection, so they are safe beside apply.
-
 extension MemoryStore {
     /// What this build can install.
     public static var snapshotFormatsRead: ClosedRange<UInt16> {

@@ -2,7 +2,6 @@
 /// machine's time, and every row that entry i wrote.
 ///
 /// Batch and transaction boundaries differ between nodes, so they must never affect the digest.
-
 struct StateDigest {
     /// Digest of an empty store.
     static let initial = [UInt8](repeating: 0, count: SHA256.byteCount)

@@ -1,8 +1,8 @@
+import CSQLite
+
 /// One prepared SQL statement.
 ///
 /// It wraps a C handle, which must neither outlive its database nor cross threads while in use.
-import CSQLite
-
 final class Statement {
     private let handle: OpaquePointer
     private let database: OpaquePointer

@@ -3,7 +3,6 @@
 ///
 /// Clearing up after a crash never removes the generation that `CURRENT` names. If `CURRENT` is missing, no generation
 /// is guessed.
-
 struct StoreDirectory: Sendable {
     let path: String
     let files: any StoreFiles

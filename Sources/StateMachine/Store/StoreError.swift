@@ -1,8 +1,8 @@
+import CSQLite
+
 /// Why the store could not do what it was asked, in words for the operator.
 ///
 /// An error must never carry the content of memories.
-import CSQLite
-
 public struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
     /// What was being done: "open …/state.db", "apply index 17".
     public var doing: String

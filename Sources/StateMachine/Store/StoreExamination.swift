@@ -2,7 +2,6 @@
 ///
 /// The examination changes no row. It reads every page, so it is for tests and for drills, not for the
 /// way of a request.
-
 extension MemoryStore {
     /// What is wrong with the files: SQLite's own check of every page and index, FTS5's comparison of the text index with
     /// the rows it was made from, text that belongs to no row, and whether what recall has in memory is what a start

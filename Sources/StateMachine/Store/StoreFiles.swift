@@ -2,7 +2,6 @@
 ///
 /// With the protocol come a few compound operations, whose order of steps is what makes them durable. A store must be
 /// given an implementation and an SQLite file system that reach the same files.
-
 public protocol StoreFiles: Sendable {
     /// The name under which the SQLite file system (VFS) that reaches these files is registered; nil for SQLite's own.
     var sqliteFileSystem: String? { get }

@@ -2,7 +2,6 @@
 ///
 /// An option that decides the content of replicated rows must not differ between nodes. So the `outcome…` values are
 /// written into the database when it is made, and checked at every open.
-
 public struct StoreOptions: Hashable, Sendable {
     /// Page cache of the applying connection, bytes. Holds the inner pages of the indexes between batches.
     public var cacheBytes: Int = 64 << 20

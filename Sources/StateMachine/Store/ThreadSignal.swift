@@ -1,15 +1,9 @@
+import Glibc
+
 /// Wakes one thread when there is work, and tells it when to end.
 ///
 /// Calls are counted, so that one that comes before the wait is not lost. The thread must not hold another lock while
 /// it waits.
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
-
 final class ThreadSignal: @unchecked Sendable {
     // Sendable: `state` is read and written between lock and unlock alone; the pointers never change.
     private struct State {

@@ -1,8 +1,8 @@
+import Synchronization
+
 /// A value that changes with what is applied, and who wants to know.
 ///
 /// Observers are called only when the value has changed, and never under its lock.
-import Synchronization
-
 final class Watched<Value: Equatable & Sendable>: Sendable {
     typealias Observer = @Sendable (Value) -> Void
     private struct State {

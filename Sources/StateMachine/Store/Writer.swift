@@ -1,9 +1,9 @@
+import CSQLite
+
 /// The one connection that writes, and its transactions.
 ///
 /// A writer must not be used after a transaction has failed, because its counters would no longer be those of the
 /// database.
-import CSQLite
-
 final class Writer {
     let generation: Generation
     let database: Database
@@ -194,7 +194,8 @@ final class Writer {
         let isDue = walBytes >> vainWaitCount >= 2 * checkpointBytes
         var triesLeft = isDue ? 200 << min(vainWaitCount, 3) : 0
         defer { sqlite3_busy_timeout(database.handle, Database.busyMilliseconds) }
-        var (code, isWaiting) = (SQLITE_BUSY, true)
+        var code = SQLITE_BUSY
+        var isWaiting = true
         while code & 0xff == SQLITE_BUSY, isWaiting {
             isWaiting = triesLeft > 0 && isWorthWaiting()
             triesLeft -= 1

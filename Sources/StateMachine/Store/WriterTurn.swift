@@ -1,10 +1,10 @@
+import Synchronization
+
 /// Who may use the writing connection, and whether a reader has to have its transaction committed first.
 ///
 /// The apply lane may answer entries and leave their transaction open. Other connections cannot see into it, so a
 /// reader that comes then commits it: by itself between two batches, or by asking the batch under way to end in a
 /// commit. A reader never waits for a checkpoint, because that begins only after the commit was announced here.
-import Synchronization
-
 final class WriterTurn: Sendable {
     private struct State {
         var isTaken = false

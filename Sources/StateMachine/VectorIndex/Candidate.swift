@@ -2,7 +2,6 @@
 ///
 /// Comparing the packed words orders candidates by higher score and then by lower slot, so ties break the same way on
 /// every machine. The packing requires slots below 2^31.
-
 struct Candidate {
     /// Sortable score in the upper half; below it the slot, inverted, and in the last bit whether it was expanded.
     let word: UInt64

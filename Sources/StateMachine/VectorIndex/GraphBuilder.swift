@@ -1,10 +1,10 @@
+import CVectorKernels
+
 /// Puts slots into the graph, one after another (Malkov and Yashunin, 2016): finds the nearest nodes of each layer,
 /// links the new node to a varied few of them, and them to it.
 ///
 /// Integer sums and the order of slots decide everything, so the same vectors in the same order make the same graph
 /// everywhere. Links have a single writer: only one thread may build for an index at a time.
-import CVectorKernels
-
 struct GraphBuilder {
     let storage: SlotStorage
     let kernels: VectorKernels

@@ -2,7 +2,6 @@
 ///
 /// Checksums detect damage; this check detects a file that was crafted or written by a buggy program. It reads only
 /// within the sections that the header declares.
-
 struct GraphCheck {
     let header: VectorIndexFile.Header
     let storage: SlotStorage

@@ -1,9 +1,9 @@
+import CVectorKernels
+
 /// Walks through the graph: from somewhere to the nodes nearest to a query.
 ///
 /// A walk borrows its storage and scratch memory. It must not touch a slot at or beyond `limit`, the number of linked
 /// slots acquired before it began, because only the slots below are known to be complete.
-import CVectorKernels
-
 struct GraphWalk {
     let storage: SlotStorage
     let kernels: VectorKernels

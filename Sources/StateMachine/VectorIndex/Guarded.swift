@@ -1,15 +1,9 @@
+import Glibc
+
 /// State that one thread at a time may touch.
 ///
 /// This uses the C library's mutex, because the thread sanitizer cannot see the futex in `Synchronization.Mutex` and
 /// would report every use. The state must not escape from `withLock`.
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
-
 final class Guarded<State>: @unchecked Sendable {
     // Sendable: `state` is read and written between `lock` and `unlock` alone; `mutex` never changes.
     private let mutex: UnsafeMutablePointer<pthread_mutex_t>

@@ -1,3 +1,5 @@
+import CVectorKernels
+
 /// Quantises single-precision vectors to one byte per component.
 ///
 /// Stored vectors share one scale, which depends on the dimension alone: five times the root mean square of a unit
@@ -6,8 +8,6 @@
 /// Multiplication and rounding are those of IEEE 754: the codes, and so the graph, are the same on every machine. A
 /// query takes the scale that suits it: its sums are compared with one another only. Index files store these codes, so
 /// any change to the rule needs a new `ruleVersion`.
-import CVectorKernels
-
 struct Quantizer: Sendable {
     static let ruleVersion: UInt32 = 1
     static let unitTolerance: Float = 0.01

@@ -1,16 +1,10 @@
+import Glibc
+
 /// A range of addresses that memory grows into without ever moving.
 ///
 /// All addresses are reserved at the start, which costs none of the machine's memory; pages become usable a chunk at a
 /// time. So a pointer into the range stays good while other threads grow it. Only the first `usableBytes` may be
 /// accessed. The mapping is released at deinit.
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
-
 final class ReservedMemory: @unchecked Sendable {
     // Sendable: `base` and `reservedBytes` never change. `usableBytes` is read and written by `grow` and `map` alone,
     // which the owner of the index's registry lock (or, for the upper links, of its linker lock) calls.
@@ -48,12 +42,10 @@ final class ReservedMemory: @unchecked Sendable {
         guard mprotect(base + usableBytes, wanted - usableBytes, PROT_READ | PROT_WRITE) == 0 else {
             throw .system("take \(wanted - usableBytes) bytes of memory: \(String(cString: strerror(errno)))")
         }
-        #if os(Linux)
         // A wish: where the system has no large pages to give, small ones do. Not for the first chunk: what is small
         // should stay small.
         let first = max(usableBytes, chunk)
         if wanted > first { _ = madvise(base + first, wanted - first, Self.largePagesAdvice) }
-        #endif
         usableBytes = wanted
     }
 
@@ -69,16 +61,10 @@ final class ReservedMemory: @unchecked Sendable {
         }
     }
 
-    #if os(Linux)
     /// MADV_HUGEPAGE, which not every C library module shows.
     private static let largePagesAdvice: Int32 = 14
-    #endif
 
     private static var noReserve: Int32 {
-        #if os(Linux)
         MAP_NORESERVE
-        #else
-        0
-        #endif
     }
 }

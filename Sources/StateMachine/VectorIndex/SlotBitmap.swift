@@ -1,7 +1,6 @@
 /// A set of slots, one bit each: which vectors a search may return.
 ///
 /// A slot beyond the end of the bitmap counts as absent; looking it up does not grow the bitmap.
-
 public struct SlotBitmap: Sendable, Equatable {
     public private(set) var words: [UInt64]
 

@@ -1,3 +1,5 @@
+import CVectorKernels
+
 /// The memory of an index: what each slot holds, in ranges that grow in place.
 ///
 /// Searches read without a lock, so a slot's bytes are never moved or freed while the index lives.
@@ -10,8 +12,6 @@
 /// - Links (under the linker's lock) change word by word, atomically, forever. Every word that was ever stored is the
 ///   end mark or a slot that was complete by then. A reader that meets a half-rewritten list reads a mixture of the old
 ///   and the new one: it may miss a link or meet one twice, never a wrong one.
-import CVectorKernels
-
 final class SlotStorage: @unchecked Sendable {
     // Sendable: the stored properties never change; what they point to is governed by the rules above.
 

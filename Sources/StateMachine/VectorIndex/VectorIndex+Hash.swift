@@ -1,8 +1,8 @@
+import Synchronization
+
 /// A number that says whether two graphs are the same.
 ///
 /// The hash depends only on links and codes, so it can be compared between machines.
-import Synchronization
-
 extension VectorIndex {
     /// FNV-1a over layer 0: each linked slot's links in order, and its code. Equal on every machine for the same
     /// vectors under the same keys in the same order.

@@ -1,12 +1,13 @@
-/// What was appended after a search began.
-///
-/// A search looks at these slots just before it returns. Otherwise it could miss a key whose vector was replaced:
-///
-/// 1. A search begins; it will look at the slots below `first`.
-/// 2. The vector of a key is replaced: slot `first` is published, then the old slot is marked removed.
-/// 3. The search comes to the old slot and leaves it out.
-/// 4. Here it finds that slots were published, and takes the new one. A slot that is seen here as removed was replaced
-///    by one that was published before, so looking until nothing more was published finds the last of them.
+// What was appended after a search began.
+//
+// A search looks at these slots just before it returns. Otherwise it could miss a key whose vector was replaced:
+//
+// 1. A search begins; it will look at the slots below `first`.
+// 2. The vector of a key is replaced: slot `first` is published, then the old slot is marked removed.
+// 3. The search comes to the old slot and leaves it out.
+// 4. Here it finds that slots were published, and takes the new one. A slot that is seen here as removed was replaced
+//    by one that was published before, so looking until nothing more was published finds the last of them.
+
 import Synchronization
 
 /// Slots beyond a bitmap.

@@ -1,6 +1,7 @@
-/// Getting rid of removed vectors: a compact copy is made while this index goes on serving.
-///
-/// Copying does not block this index. What changes in the meantime is carried over before the copy takes its place.
+// Getting rid of removed vectors: a compact copy is made while this index goes on serving.
+//
+// Copying does not block this index. What changes in the meantime is carried over before the copy takes its place.
+
 import CVectorKernels
 import Synchronization
 

@@ -1,8 +1,8 @@
+import CVectorKernels
+
 /// Scanning: scoring every slot of a range or of a bitmap.
 ///
 /// Removed slots are skipped.
-import CVectorKernels
-
 extension VectorIndex {
     /// The best of all slots, or of the allowed ones, as if every one of them had been scored in single precision.
     ///

@@ -1,10 +1,10 @@
+import CVectorKernels
+import Synchronization
+
 /// Searching: which way is taken, and the exact ranking at its end.
 ///
 /// A search walks the graph or scans, whichever is estimated to be cheaper. Neither returns a slot that was removed or
 /// that the caller's filter excludes.
-import CVectorKernels
-import Synchronization
-
 extension VectorIndex {
     /// What a search is about, read once at its beginning.
     struct View {

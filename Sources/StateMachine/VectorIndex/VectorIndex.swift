@@ -1,3 +1,6 @@
+import CVectorKernels
+import Synchronization
+
 /// Unit vectors under keys, and the nearest ones to a query.
 ///
 /// Derived data: an index can always be made again from the rows that the vectors came from. A vector is found from the
@@ -12,9 +15,6 @@
 ///   release order *after* what it leads to was written (an entry after the linked count past it), so: entry < linked
 ///   <= count in every search, all slots below are complete, a walk takes no link at or beyond `linked`, and what lies
 ///   between `linked` and `count` is scanned. No slot is missed or met in both.
-import CVectorKernels
-import Synchronization
-
 public final class VectorIndex: Sendable {
     struct Registry {
         var slots: [Int64: UInt32] = [:]

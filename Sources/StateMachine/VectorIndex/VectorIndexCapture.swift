@@ -1,19 +1,13 @@
-/// An index as it was at one moment, and its way to a file.
-///
-/// What can change after the capture is copied in it (one byte a slot); the rest stands still: slots never change, and
-/// links do not change while a capture exists, since it holds up `linkNext`. The file gets its final name only once all
-/// of it is on disk.
+// An index as it was at one moment, and its way to a file.
+//
+// What can change after the capture is copied in it (one byte a slot); the rest stands still: slots never change, and
+// links do not change while a capture exists, since it holds up `linkNext`. The file gets its final name only once all
+// of it is on disk.
+
 import CChecksum
 import CVectorKernels
-import Synchronization
-
-#if canImport(Glibc)
 import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
+import Synchronization
 
 extension VectorIndex {
     /// Takes the state of this moment, quickly; `write` takes it to a file later, on any thread. Until it is let go of,

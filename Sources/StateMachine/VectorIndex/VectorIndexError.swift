@@ -1,7 +1,6 @@
 /// Why the index refused something.
 ///
 /// These errors are for callers to handle. None of them stands for a bug in the index itself.
-
 public enum VectorIndexError: Error, Equatable, CustomStringConvertible {
     /// A parameter out of its bounds.
     case parameter(String)

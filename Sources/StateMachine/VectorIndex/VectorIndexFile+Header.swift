@@ -1,8 +1,8 @@
+import CChecksum
+
 /// Encodes and decodes the header of an index file.
 ///
 /// No field is trusted until the checksum and the field's bounds have been checked.
-import CChecksum
-
 extension VectorIndexFile.Header {
     func encoded() -> [UInt8] {
         var bytes: [UInt8] = []

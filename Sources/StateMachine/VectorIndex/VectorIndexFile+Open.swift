@@ -1,20 +1,13 @@
+import CChecksum
+import Glibc
+import Synchronization
+
 /// Opening a file: everything that a walk relies on is checked, so that a file that was accepted cannot lead one
 /// astray.
 ///
 /// The graph is copied into memory of large pages; the vectors, which only the last step of a search reads, stay mapped
 /// from the file. Whoever truncates a file in use stops the process that uses it: a file is replaced by renaming, as
 /// `save` does, never rewritten.
-import CChecksum
-import Synchronization
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
-
 extension VectorIndexFile {
     public struct Opened: Sendable {
         public let index: VectorIndex
@@ -55,13 +48,7 @@ extension VectorIndexFile {
     }
 
     private static func systemOpen(_ path: String) -> Int32 {
-        #if canImport(Glibc)
         Glibc.open(path, O_RDONLY | O_CLOEXEC)
-        #elseif canImport(Musl)
-        Musl.open(path, O_RDONLY | O_CLOEXEC)
-        #else
-        Darwin.open(path, O_RDONLY | O_CLOEXEC)
-        #endif
     }
 
     private static func readHeader(

@@ -1,17 +1,11 @@
+import Glibc
+
 /// The form of an index's file.
 ///
 /// A header in the first `alignment` bytes, then one section after another, each beginning at a multiple of `alignment`
 /// and padded with zeros. Numbers are little-endian. The header ends in its own CRC32C and holds one of every section.
 /// Any change to the format needs a new version. A file of another version is refused, and the index is rebuilt from
 /// the rows.
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
-
 public enum VectorIndexFile {
     static let magic: UInt64 = 0x3158_4956_454D_454E  // "NEMEVIX1" as little-endian bytes
     static let version: UInt32 = 1

@@ -1,7 +1,6 @@
 /// What an index is made with, and what it says about itself.
 ///
 /// Every parameter is bounded here, so that arithmetic elsewhere cannot overflow.
-
 public struct VectorIndexParameters: Sendable, Equatable {
     public static let dimensionMax = 4_096
     public static let linksMax = 64

@@ -1,8 +1,8 @@
+import CVectorKernels
+
 /// The C kernels of this CPU, chosen once.
 ///
 /// Callers must not ask for a kernel that the CPU cannot run.
-import CVectorKernels
-
 struct VectorKernels: Sendable {
     typealias ScoreRecords =
         @convention(c) (

@@ -81,7 +81,8 @@ public struct BackupDecoder {
         let manifest = try BackupManifest(parsing: written)
         let frame = try BackupFrame(manifest, written: written)
         try compare(beginning[...], frame.head, at: 0, "its manifest, or the header of it,")
-        (self.manifest, self.frame) = (manifest, frame)
+        self.manifest = manifest
+        self.frame = frame
     }
 
     /// Names the files that people are likely to hand over in place of a backup.

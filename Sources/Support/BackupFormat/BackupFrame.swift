@@ -1,9 +1,9 @@
+import JSON
+
 /// All bytes of a backup but those of its database.
 ///
 /// A backup is a tar archive of `manifest.json`, `state.db` and `SHA256SUMS`, so that it can be read and checked without
 /// this program. The manifest decides every byte around the database, which lets a reader compare them all.
-import JSON
-
 public struct BackupFrame: Sendable {
     static let manifestName = "manifest.json"
     private static let stateName = "state.db"

@@ -1,7 +1,7 @@
-/// SHA-256 of bytes that come piece by piece. An instance serves one digest, on one thread at a time.
 import COpenSSL
 import TextFormats
 
+/// SHA-256 of bytes that come piece by piece. An instance serves one digest, on one thread at a time.
 final class RunningSHA256 {
     private let context = EVP_MD_CTX_new()
 

@@ -1,6 +1,6 @@
-/// Ed25519 signatures (RFC 8032) through the system's libcrypto. Keys are their 32 raw bytes.
 import COpenSSL
 
+/// Ed25519 signatures (RFC 8032) through the system's libcrypto. Keys are their 32 raw bytes.
 public enum Ed25519 {
     public static let keyBytes = 32
     public static let signatureBytes = 64
@@ -16,14 +16,16 @@ public enum Ed25519 {
     }
 
     public static func publicKey(of privateKey: [UInt8]) throws(Unavailable) -> [UInt8] {
-        var (bytes, count) = ([UInt8](repeating: 0, count: keyBytes), keyBytes)
+        var bytes = [UInt8](repeating: 0, count: keyBytes)
+        var count = keyBytes
         return try using(load(privateKey)) { key, _ in
             EVP_PKEY_get_raw_public_key(key, &bytes, &count) == 1 ? bytes : nil
         }
     }
 
     public static func sign(_ message: [UInt8], with privateKey: [UInt8]) throws(Unavailable) -> [UInt8] {
-        var (bytes, count) = ([UInt8](repeating: 0, count: signatureBytes), signatureBytes)
+        var bytes = [UInt8](repeating: 0, count: signatureBytes)
+        var count = signatureBytes
         return try using(load(privateKey)) { key, context -> [UInt8]? in
             guard EVP_DigestSignInit(context, nil, nil, nil, key) == 1 else { return nil }
             return EVP_DigestSign(context, &bytes, &count, message, message.count) == 1 ? bytes : nil

@@ -1,16 +1,10 @@
-/// Named points at which a node of a test build can be told to die, as by `kill -9`.
-///
-/// The process dies at the one point that is armed and does nothing at the others. Without the build flag `MUTANTS`,
-/// which no release has, reaching a point does nothing and costs nothing.
+// Named points at which a node of a test build can be told to die, as by `kill -9`.
+//
+// The process dies at the one point that is armed and does nothing at the others. Without the build flag `MUTANTS`,
+// which no release has, reaching a point does nothing and costs nothing.
 
 #if MUTANTS
-#if canImport(Glibc)
 import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
 #endif
 
 public enum Failpoint: String, CaseIterable, Sendable {

@@ -1,7 +1,7 @@
-/// Whom a client of an `https` endpoint trusts, and what it shows.
 import Foundation
 import MnemeTLSInterface
 
+/// Whom a client of an `https` endpoint trusts, and what it shows.
 public enum ClientTrust: Hashable, Sendable {
     /// The authorities of the system, and no certificate of the client's own.
     case system

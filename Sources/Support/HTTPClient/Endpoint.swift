@@ -1,7 +1,6 @@
 /// Where a node listens for HTTP.
 ///
 /// Reading an endpoint from text neither resolves names nor connects. If the text is invalid, the error says why.
-
 public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
     /// Name, IPv4 address, or IPv6 address without brackets.
     public var host: String

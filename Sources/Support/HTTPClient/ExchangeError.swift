@@ -1,7 +1,6 @@
 /// Why one request on one connection did not get its answer.
 ///
 /// If a write may have taken effect, the error must show it, because the caller then cannot safely repeat the write.
-
 public enum ExchangeError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Nobody listens there, or the name does not resolve.
     case connectFailed(String)

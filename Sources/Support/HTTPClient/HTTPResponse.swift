@@ -1,8 +1,8 @@
+import NIOCore
+
 /// A response as it came: status, head bytes and body, without copies.
 ///
 /// A header is parsed only when somebody asks for it, because the load generator pays for every one.
-import NIOCore
-
 public struct HTTPResponse: Sendable {
     public var status: Int
     /// Status line and header lines, each with its CRLF, and the empty line.

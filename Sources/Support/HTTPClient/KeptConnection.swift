@@ -1,9 +1,9 @@
+import NIOCore
+
 /// Requests to one server over a connection that is opened when it is needed and then kept.
 ///
 /// A server may close an idle connection just when it is used again, which says nothing about the server. Then the request
 /// goes out once more, so only requests that may be heard twice belong here. No other failure is tried again.
-import NIOCore
-
 public actor KeptConnection {
     private let endpoint: Endpoint
     private let security: HTTPConnection.Security?
@@ -23,7 +23,8 @@ public actor KeptConnection {
     /// - Parameter timeoutMilliseconds: covers connecting and both tries.
     public func exchange(_ request: ByteBuffer, timeoutMilliseconds: Int64) async throws(ExchangeError) -> HTTPResponse
     {
-        let (deadline, isReused) = (NIODeadline.now() + .milliseconds(timeoutMilliseconds), open?.isActive ?? false)
+        let deadline = NIODeadline.now() + .milliseconds(timeoutMilliseconds)
+        let isReused = open?.isActive ?? false
         do { return try await attempt(request, until: deadline) } catch {
             guard isReused, !Task.isCancelled, case .closed = error else { throw error }
             let first = error

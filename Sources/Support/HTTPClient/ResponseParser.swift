@@ -1,8 +1,8 @@
+import NIOCore
+
 /// Cuts HTTP/1.1 responses out of a byte stream (RFC 9112 §4, §6, §7).
 ///
 /// The parser holds at most one response, of bounded size, and reads only the headers that framing depends on.
-import NIOCore
-
 struct ResponseParser {
     /// Head bytes are bounded by this; no node of ours comes near.
     static let headBytesMax = 16 * 1024

@@ -1,6 +1,6 @@
-/// One answer that is too large to hold, taken piece by piece. The socket is read only as fast as the pieces are taken.
 import NIOCore
 
+/// One answer that is too large to hold, taken piece by piece. The socket is read only as fast as the pieces are taken.
 package struct StreamedResponse: Sendable {
     package struct Piece: Sendable {
         /// Status and head, with the bytes of the body that came since the last piece; nil before the head has come.
@@ -17,7 +17,8 @@ package struct StreamedResponse: Sendable {
         eventLoop = channel.eventLoop
         handler = try await channel.eventLoop.submit {
             guard channel.isActive else { throw ExchangeError.closed(afterSending: false) }
-            let (handler, pipeline) = (StreamHandler(), channel.pipeline.syncOperations)
+            let handler = StreamHandler()
+            let pipeline = channel.pipeline.syncOperations
             try pipeline.addHandler(handler, position: .before(pipeline.handler(type: ExchangeHandler.self)))
             channel.writeAndFlush(requestBytes, promise: nil)
             return NIOLoopBound(handler, eventLoop: channel.eventLoop)
@@ -64,7 +65,8 @@ private final class StreamHandler: ChannelDuplexHandler {
     func channelReadComplete(context: ChannelHandlerContext) { deliver() }
 
     func channelInactive(context: ChannelHandlerContext) {
-        (hasEnded, withheld) = (true, nil)
+        hasEnded = true
+        withheld = nil
         deliver()
         context.fireChannelInactive()
     }

@@ -1,4 +1,5 @@
-/// A request and a response as the handlers see them, free of any HTTP library.
+// A request and a response as the handlers see them, free of any HTTP library.
+
 import TextFormats
 
 /// Header fields in the order they arrived; names are compared without regard to ASCII case.

@@ -1,9 +1,9 @@
+import NIOCore
+
 /// Keeps web pages away from a node that their visitor's browser can reach.
 ///
 /// A page of another site gives itself away by `Origin`. A page that has pointed its own name at the node's address
 /// sends none with a GET, but cannot hide that name in `Host`. Programs may use any `Host`, as they do behind a proxy.
-import NIOCore
-
 public struct BrowserRule: Hashable, Sendable {
     private var names: Set<String> = ["localhost", "127.0.0.1", "::1"]
 

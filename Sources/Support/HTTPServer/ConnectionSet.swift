@@ -1,9 +1,9 @@
-/// What the connections of one listener share: their number, their memory, one timer, and their end.
-///
-/// It is the handler of the listening channel, and is used on that channel's event loop only.
 import Logging
 import NIOCore
 
+/// What the connections of one listener share: their number, their memory, one timer, and their end.
+///
+/// It is the handler of the listening channel, and is used on that channel's event loop only.
 final class ConnectionSet: ChannelDuplexHandler {
     typealias InboundIn = any Channel
     typealias OutboundIn = Never

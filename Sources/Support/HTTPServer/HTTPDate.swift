@@ -1,13 +1,6 @@
-/// The `Date` header (RFC 9110, section 5.6.7), made anew once a second.
-
-#if canImport(Glibc)
 import Glibc
-#elseif canImport(Musl)
-import Musl
-#else
-import Darwin
-#endif
 
+/// The `Date` header (RFC 9110, section 5.6.7), made anew once a second.
 struct HTTPDateCache {
     private var second = Int.min
     private var cached = ""

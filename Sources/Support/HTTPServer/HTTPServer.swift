@@ -1,7 +1,3 @@
-/// The HTTP/1.1 listener: it collects a request, hands it to a closure and writes the answer.
-///
-/// NIOHTTP1 parses; limits, deadlines, pipelining and the graceful stop are here. The listener and all its connections
-/// live on one event loop, so they share their state without locks. Nothing here knows routes, JSON or memories.
 import Foundation
 import Logging
 import NIOCore
@@ -9,6 +5,10 @@ import NIOHTTP1
 import NIOPosix
 import TLS
 
+/// The HTTP/1.1 listener: it collects a request, hands it to a closure and writes the answer.
+///
+/// NIOHTTP1 parses; limits, deadlines, pipelining and the graceful stop are here. The listener and all its connections
+/// live on one event loop, so they share their state without locks. Nothing here knows routes, JSON or memories.
 public final class HTTPServer: Sendable {
     public typealias Handler = @Sendable (APIRequest) async -> APIResponse
 

@@ -1,5 +1,4 @@
 /// The limits of the listener, and why it may fail to start.
-
 public struct HTTPServerOptions: Sendable {
     /// Larger bodies are not kept; the handler is told with `APIRequest.bodyExceedsLimit`.
     public var bodyBytesMax = APIRequest.bodyBytesMax

@@ -1,7 +1,7 @@
-/// What the head of a request says about the request and its connection, found in one pass over its fields.
 import NIOHTTP1
 import TextFormats
 
+/// What the head of a request says about the request and its connection, found in one pass over its fields.
 struct RequestHead {
     /// The request without its body.
     var request: APIRequest

@@ -1,10 +1,10 @@
-/// The bytes around one answer (RFC 9112, sections 4 to 7).
-///
-/// A small answer becomes one buffer and one system call. NIO's encoder would pass three parts through the pipeline.
 import NIOCore
 import NIOHTTP1
 import TextFormats
 
+/// The bytes around one answer (RFC 9112, sections 4 to 7).
+///
+/// A small answer becomes one buffer and one system call. NIO's encoder would pass three parts through the pipeline.
 struct ResponseFraming {
     static let permission = ByteBuffer(staticString: "HTTP/1.1 100 Continue\r\n\r\n")
     private static let beginning: StaticString = "HTTP/1.1 "

@@ -1,11 +1,11 @@
-/// One client's connection: a request is read, answered and written out before the next one is looked at.
-///
-/// Reading and answering each have a state of their own, because a body that is too large is refused while the rest of
-/// it still arrives. Everything here runs on the listener's event loop.
 import NIOCore
 import NIOHTTP1
 import TLS
 
+/// One client's connection: a request is read, answered and written out before the next one is looked at.
+///
+/// Reading and answering each have a state of their own, because a body that is too large is refused while the rest of
+/// it still arrives. Everything here runs on the listener's event loop.
 final class ServerConnection: ChannelDuplexHandler {
     typealias InboundIn = HTTPServerRequestPart
     typealias OutboundIn = ByteBuffer
@@ -78,7 +78,9 @@ final class ServerConnection: ChannelDuplexHandler {
     }
 
     private func abandon() {
-        (context, input, request.body) = (nil, .ignored, [])
+        context = nil
+        input = .ignored
+        request.body = []
         presence.leave()
         stream?.cancel()
         set.hold(0, for: self)
@@ -176,12 +178,15 @@ final class ServerConnection: ChannelDuplexHandler {
         lastProgress = .now()
         let count = request.body.count + bytes.readableBytes
         if count > set.options.bodyBytesMax {
-            (input, request.body, request.bodyExceedsLimit) = (.discardedBody, [], true)
+            input = .discardedBody
+            request.body = []
+            request.bodyExceedsLimit = true
             dispatch()
         } else if set.hold(count, for: self) {
             bytes.withUnsafeReadableBytes { request.body.append(contentsOf: $0) }
         } else {
-            (input, request.body) = (.discardedBody, [])
+            input = .discardedBody
+            request.body = []
             send(.outOfRoom)
         }
     }
@@ -192,7 +197,8 @@ final class ServerConnection: ChannelDuplexHandler {
     }
 
     private func refuse(_ response: APIResponse) {
-        (input, framing.closes) = (.complete, true)
+        input = .complete
+        framing.closes = true
         send(response)
     }
 
@@ -226,7 +232,9 @@ final class ServerConnection: ChannelDuplexHandler {
         guard !isWhole, framing.hasBody else { return sendLast(bytes) }
         context.writeAndFlush(wrapOutboundOut(bytes), promise: nil)
         Self.limitUnsentBytes(of: context.channel)
-        let (loop, logger, path) = (context.eventLoop, set.logger, request.path)
+        let loop = context.eventLoop
+        let logger = set.logger
+        let path = request.path
         let connection = NIOLoopBound(self, eventLoop: loop)
         let writer = BodyWriter { piece in
             try await loop.flatSubmit { connection.value.sendPiece(piece, of: response.body.count, on: loop) }.get()
@@ -247,9 +255,7 @@ final class ServerConnection: ChannelDuplexHandler {
     /// Linux takes megabytes for a socket, and asks for more only when a third of them is gone, so a client that reads
     /// slowly would seem not to read at all. `TCP_NOTSENT_LOWAT` makes the steps small, and leaves alone what is in flight.
     private static func limitUnsentBytes(of channel: any Channel) {
-        #if os(Linux)
         _ = channel.setOption(.tcpOption(.init(rawValue: 25)), value: 128 << 10)
-        #endif
     }
 
     private func sendPiece(
@@ -281,7 +287,8 @@ final class ServerConnection: ChannelDuplexHandler {
         answersInARow = queued.isEmpty ? 0 : answersInARow + 1
         guard answersInARow <= Self.answersInARowMax else {
             // The event loop looks at no socket while tasks follow each other, so a pipeline has to pause.
-            (output, answersInARow) = (.working, 0)
+            output = .working
+            answersInARow = 0
             context.eventLoop.assumeIsolated().scheduleTask(in: .microseconds(500)) { self.finish() }
             return
         }

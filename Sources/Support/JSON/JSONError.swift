@@ -1,7 +1,6 @@
 /// Why a text is not JSON, and where.
 ///
 /// An error never contains the document itself, because errors end up in logs.
-
 public struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
     public enum Kind: Hashable, Sendable {
         /// The input ended inside a value, or there was none at all.

@@ -2,7 +2,6 @@
 ///
 /// Keys are unique and sorted by their UTF-8 bytes. Swift's string comparison is avoided, because Unicode equivalence
 /// would make two different byte strings one key.
-
 public struct JSONObject: Hashable, Sendable {
     public struct Member: Hashable, Sendable {
         public var key: String

@@ -1,7 +1,6 @@
 /// Strings and numbers of the parser.
 ///
 /// Invalid UTF-8 is an error rather than replaced by U+FFFD, and an integer that fits in 64 bits is never rounded.
-
 extension JSONParser {
     /// Reads a string whose opening quote is at `offset`.
     mutating func string() throws(Failure) -> String {

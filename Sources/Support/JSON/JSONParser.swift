@@ -1,6 +1,6 @@
-/// A strict RFC 8259 parser over bytes.
-///
-/// Its input comes from the network, so nesting is limited and no read may pass the end of the buffer.
+// A strict RFC 8259 parser over bytes.
+//
+// Its input comes from the network, so nesting is limited and no read may pass the end of the buffer.
 
 extension JSONValue {
     /// Parses exactly one document.

@@ -1,7 +1,7 @@
 /// A JSON document as a value.
 ///
 /// Integers and fractions stay distinct, and keys are compared by their bytes. The type does not depend on Foundation.
-
+///
 /// One JSON value. Numbers without fraction or exponent stay integers when they fit 64 bits.
 public enum JSONValue: Hashable, Sendable {
     case null

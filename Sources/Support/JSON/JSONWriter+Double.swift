@@ -3,7 +3,6 @@
 /// The digits are the shortest that read back as the same double; Swift's own printer finds them. Decimal exponents -5
 /// < e <= 16 use positional notation and always keep a fraction. Everything else is written like `1.5e300` or `1e-7`,
 /// which is what existing clients are used to.
-
 extension JSONWriter {
     static func append(_ value: Double, to bytes: inout [UInt8]) {
         guard value.isFinite else {

@@ -2,7 +2,6 @@
 /// sorted bytewise), slashes and non-ASCII not escaped, whole doubles with a fraction, shortest round-trip digits.
 ///
 /// The writer builds no tree, so hot paths can write their fields straight into the output.
-
 public struct JSONWriter: Sendable {
     public private(set) var bytes: [UInt8]
     private var needsComma = false

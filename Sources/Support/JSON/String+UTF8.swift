@@ -1,5 +1,4 @@
 /// Texts from bytes that have to be UTF-8.
-
 extension String {
     /// As `init?(validating:as:)`, which looks up type metadata at every call. That costs more than the check of a short
     /// text, and ASCII needs no check.

@@ -1,6 +1,7 @@
-/// A child process in its own process group, and the moment it ends.
-///
-/// A pid is never signalled after it was reaped, because it may by then belong to another process.
+// A child process in its own process group, and the moment it ends.
+//
+// A pid is never signalled after it was reaped, because it may by then belong to another process.
+
 import Foundation
 import Synchronization
 

@@ -1,8 +1,8 @@
+import Foundation
+
 /// Runs another program to its end and takes what it printed.
 ///
 /// The amount of output read is bounded. No shell is involved, so arguments need no quoting.
-import Foundation
-
 public enum CommandCapture {
     /// - Parameters:
     ///   - executable: looked up in PATH.

@@ -1,6 +1,6 @@
-/// Standard input and output as a process inherits them: a pipe, a socket, a file or a terminal, blocking or not.
 import Foundation
 
+/// Standard input and output as a process inherits them: a pipe, a socket, a file or a terminal, blocking or not.
 public enum Descriptor {
     /// Blocks until all bytes are written.
     /// - Returns: the `errno` of a failure, before which a part may have been written.

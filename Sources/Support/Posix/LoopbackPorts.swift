@@ -1,8 +1,8 @@
+import Foundation
+
 /// Ports on 127.0.0.1 that nobody listens on.
 ///
 /// The kernel only says that a port was free a moment ago. Another process may still take it first.
-import Foundation
-
 public enum LoopbackPorts {
     /// Below the range from which the kernel gives ports to outgoing connections, so that a node that was killed finds
     /// its port free when it comes back.
@@ -45,10 +45,6 @@ public enum LoopbackPorts {
     }
 
     private static var streamType: Int32 {
-        #if os(Linux)
         Int32(SOCK_STREAM.rawValue)
-        #else
-        SOCK_STREAM
-        #endif
     }
 }

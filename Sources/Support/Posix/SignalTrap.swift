@@ -1,11 +1,11 @@
+import Foundation
+import Synchronization
+
 /// Ctrl-C and SIGTERM as events instead of sudden death, so that children and directories can be cleaned up.
 ///
 /// The handlers stay installed from the first use until the process ends, because installing them anew would miss
 /// signals in later uses. A second signal ends the process at once, and so does, shortly after, one that nobody
 /// handles.
-import Foundation
-import Synchronization
-
 public enum SignalTrap {
     /// Runs `body`; the first signal calls `onSignal` and cancels the body's task, a second one ends the process. One
     /// that came since the last use counts as the first.

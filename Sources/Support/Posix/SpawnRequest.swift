@@ -1,9 +1,9 @@
+import Foundation
+
 /// The one wrapper around posix_spawn that starts all child processes.
 ///
 /// A child gets its own process group and default signal handling. It inherits none of our open files: an inherited
 /// socket would keep a connection alive after we closed it.
-import Foundation
-
 struct SpawnRequest {
     /// A path, or a name to be looked up in PATH.
     var executable: String

@@ -1,6 +1,6 @@
-/// Small facts the operating system knows: error texts, this program's path, whether a descriptor is a terminal.
 import Foundation
 
+/// Small facts the operating system knows: error texts, this program's path, whether a descriptor is a terminal.
 public enum SystemText {
     /// What an errno value means.
     public static func error(_ code: CInt) -> String {
@@ -10,13 +10,11 @@ public enum SystemText {
 
     /// This process's own executable, so that children are the same build.
     public static func ownExecutable() -> String {
-        #if os(Linux)
         var buffer = [CChar](repeating: 0, count: 4096)
         let length = readlink("/proc/self/exe", &buffer, buffer.count)
         if length > 0 {
             return String(decoding: buffer[..<length].map(UInt8.init(bitPattern:)), as: UTF8.self)
         }
-        #endif
         return CommandLine.arguments.first ?? "mneme"
     }
 

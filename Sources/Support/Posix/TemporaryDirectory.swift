@@ -1,8 +1,8 @@
+import Foundation
+
 /// A fresh directory that is gone afterwards.
 ///
 /// Only the directory that was created here is ever removed.
-import Foundation
-
 public struct TemporaryDirectory: Sendable {
     public let path: String
 

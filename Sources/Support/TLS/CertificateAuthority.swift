@@ -1,7 +1,7 @@
-/// Makes keys on the curve P-256 and signs their certificates, as PEM text. It writes no files.
 import COpenSSL
 import Foundation
 
+/// Makes keys on the curve P-256 and signs their certificates, as PEM text. It writes no files.
 public final class CertificateAuthority {
     public enum Holder: Hashable, Sendable {
         /// `hosts` are the names and addresses by which clients reach the node.

@@ -1,7 +1,7 @@
-/// What a certificate says about its holder. Reading it proves nothing: whether to believe it is decided elsewhere.
 import COpenSSL
 import Foundation
 
+/// What a certificate says about its holder. Reading it proves nothing: whether to believe it is decided elsewhere.
 public struct CertificateFacts: Hashable, Sendable {
     static let nodePrefix = "urn:mneme:node:"
 

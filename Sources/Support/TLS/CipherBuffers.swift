@@ -1,10 +1,10 @@
+import COpenSSL
+import NIOCore
+
 /// The encrypted bytes on their way between a channel and OpenSSL.
 ///
 /// OpenSSL reads from the channel's own buffer and writes into the one that the channel will send. Its memory streams
 /// would copy every byte once more and have to be asked what they hold.
-import COpenSSL
-import NIOCore
-
 struct CipherBuffers {
     /// nil instead of empty, so that the channel can use its buffer again.
     var received: ByteBuffer?

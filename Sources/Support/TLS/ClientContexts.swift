@@ -1,9 +1,10 @@
-/// TLS for the connections of clients, behind the protocols of `Securing`.
 import Foundation
 import MnemeTLSInterface
 import NIOCore
 import Synchronization
 
+/// TLS for the connections of clients, behind the protocols of `Securing`.
+///
 /// `LinkedSecurity` finds this class by its name. It is public so that the optimiser keeps it.
 public final class ClientContexts: ClientSecuritySource {
     private static let contexts = Mutex<[String?: (stamps: FileStamps, context: TLSContext)]>([:])

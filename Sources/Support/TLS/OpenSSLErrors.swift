@@ -1,9 +1,9 @@
+import COpenSSL
+
 /// What OpenSSL says about a failure, turned into errors of ours.
 ///
 /// OpenSSL keeps its errors in a queue of the thread, which all connections of an event loop share. Whoever calls it
 /// therefore empties the queue first and reads it right after; what is left there would end somebody else's connection.
-import COpenSSL
-
 enum OpenSSLErrors {
     /// The oldest error in OpenSSL's own words: it is the cause of those behind it. Empties the queue.
     static func take() -> String {

@@ -1,9 +1,9 @@
+import NIOCore
+
 /// Lets one port take connections with and without TLS, while a cluster changes over.
 ///
 /// A handshake of TLS begins with the bytes 22 and 3. No HTTP method does, and as the length of a node's hello they
 /// would mean 790 bytes, more than any has.
-import NIOCore
-
 public final class OptionalTLS: ChannelInboundHandler {
     public typealias InboundIn = ByteBuffer
     public typealias InboundOut = ByteBuffer

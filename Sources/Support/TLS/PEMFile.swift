@@ -1,8 +1,8 @@
+import COpenSSL
+
 /// Certificates and keys in PEM files.
 ///
 /// Reading a key must never prompt for a passphrase, which OpenSSL does unless it is told not to.
-import COpenSSL
-
 enum PEMFile {
     /// A certificate that is freed with its last reference.
     final class Certificate {

@@ -1,10 +1,10 @@
+import COpenSSL
+import NIOCore
+
 /// Whom a client wants to speak to, as OpenSSL has to check it: a name or an address, never both.
 ///
 /// A certificate lists names and addresses apart. An address is compared with the addresses only, and is not sent along
 /// as the name of the wanted server, which must be a name.
-import COpenSSL
-import NIOCore
-
 enum PeerName {
     case name(String)
     case address([UInt8])

@@ -1,7 +1,8 @@
-/// Where this system keeps the certificates of the authorities that it trusts, and whether there are any.
-///
-/// Slim images have none. A node can run without them, so they are looked for only to explain why a server's
-/// certificate was rejected. Trust itself is decided by OpenSSL, which reads the same places.
+// Where this system keeps the certificates of the authorities that it trusts, and whether there are any.
+//
+// Slim images have none. A node can run without them, so they are looked for only to explain why a server's
+// certificate was rejected. Trust itself is decided by OpenSSL, which reads the same places.
+
 import COpenSSL
 
 #if canImport(Glibc)

@@ -1,6 +1,6 @@
-/// The context between nodes, and the check of a chain outside a handshake.
 import COpenSSL
 
+/// The context between nodes, and the check of a chain outside a handshake.
 extension TLSContext {
     /// For both ends of a connection between nodes. Only the authorities of `files` count, not those of the system.
     ///
@@ -14,7 +14,8 @@ extension TLSContext {
         try context.use(certificateFile: files.certificate, keyFile: files.key)
         try context.trust(files.authority)
         context.askForCertificate(isRequired: true)
-        let (name, own) = ("TLS cert \(files.certificate)", context.certificate)
+        let name = "TLS cert \(files.certificate)"
+        let own = context.certificate
         if let lapse = own?.lapse { throw .unusable("\(name) \(lapse)") }
         if let mismatch = own?.mismatch(node: number, cluster: cluster) {
             throw .unusable(

@@ -1,10 +1,10 @@
+import COpenSSL
+import Synchronization
+
 /// What all connections of one kind have in common: certificate and key, whom to trust, whom to let in.
 ///
 /// OpenSSL's context is created once, because that reads files, and is never changed, because connections share it. A
 /// client verifies both the chain and the name of a server unless the user explicitly turns that off.
-import COpenSSL
-import Synchronization
-
 public final class TLSContext: Sendable {
     /// Set up by `init` alone. Afterwards connections are made from it on any thread, which OpenSSL allows as long as
     /// nothing changes it; it counts its users atomically.

@@ -1,3 +1,5 @@
+import NIOCore
+
 /// TLS on a channel: what comes from the socket is decrypted, what goes to it is encrypted.
 ///
 /// Incoming bytes are decrypted as they arrive. Flushed writes are encrypted at once, so the channel's own buffer
@@ -5,8 +7,6 @@
 ///
 /// No plaintext may reach the socket, and none is delivered before the peer is verified. A closed socket is not taken
 /// for a clean end of TLS, because the data may have been truncated.
-import NIOCore
-
 public final class TLSHandler: ChannelDuplexHandler {
     public typealias InboundIn = ByteBuffer
     public typealias InboundOut = ByteBuffer

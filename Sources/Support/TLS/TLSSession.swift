@@ -1,10 +1,10 @@
+import COpenSSL
+import NIOCore
+
 /// One connection's TLS between two buffers: encrypted bytes in, encrypted bytes out, no socket.
 ///
 /// A session lives on one event loop and must not be used after it has failed. It must leave OpenSSL's error queue
 /// empty, because all connections of a thread share that queue.
-import COpenSSL
-import NIOCore
-
 final class TLSSession {
     enum Step {
         case done

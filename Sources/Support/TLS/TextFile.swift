@@ -1,6 +1,7 @@
-/// Small files as people save them: certificates, keys, lists.
-///
-/// The size is limited, so that a wrong path cannot load a huge file into memory.
+// Small files as people save them: certificates, keys, lists.
+//
+// The size is limited, so that a wrong path cannot load a huge file into memory.
+
 #if canImport(Glibc)
 import Glibc
 #elseif canImport(Musl)

@@ -1,8 +1,8 @@
+import NIOCore
+
 /// What was written and not encrypted yet, each with the promise of whoever wrote it.
 ///
 /// Each promise is handed on or failed exactly once, so that no writer waits forever.
-import NIOCore
-
 struct WaitingWrites {
     struct Write {
         var bytes: ByteBuffer

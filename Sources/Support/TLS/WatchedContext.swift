@@ -1,10 +1,10 @@
+import Foundation
+import Synchronization
+
 /// A context that follows its files: when they change and are good, new connections use what they hold now.
 ///
 /// Files are taken only after two looks have found them alike. Otherwise half an allowlist, or a new certificate beside
 /// the old key, would be judged while somebody is still writing.
-import Foundation
-import Synchronization
-
 public final class WatchedContext: Sendable {
     private struct State {
         var taken: FileStamps
@@ -51,7 +51,8 @@ public final class WatchedContext: Sendable {
                 throw .unusable("TLS cert \(files[0]) \(lapse)")
             }
             context.successor.withLock { $0 = fresh }
-            (next.taken, next.problem) = (stamps, nil)
+            next.taken = stamps
+            next.problem = nil
             return true
         } catch {
             next.problem = error.description

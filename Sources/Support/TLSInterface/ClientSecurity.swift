@@ -1,10 +1,11 @@
+import Foundation
+import NIOCore
+
 /// All that a client's connection knows of TLS.
 ///
 /// `Exchange` uses these protocols and `TLS` fulfils them. Neither imports the other, so a program that speaks plain HTTP
 /// only does not link libssl.
-import Foundation
-import NIOCore
-
+///
 /// Whom a client trusts and what it shows, ready for use on connections.
 public protocol ClientSecurity: Sendable {
     /// The handler that goes next to the socket and makes one connection private.

@@ -1,10 +1,10 @@
+import Foundation
+
 /// Names that look alike and have other bytes: `é` is one character to most keyboards, and an `e` with an accent behind
 /// it in file names of a Mac.
 ///
 /// Names are compared in Unicode's NFC but stored as typed. Apply depends on this form, and nodes may be built with
 /// different versions of Unicode. A text with characters that the oldest of them lacks is therefore left as it is.
-import Foundation
-
 public enum ComposedText {
     /// What Unicode says about characters that were there by then never changes.
     private static let knownVersion: Unicode.Version = (15, 0)

@@ -1,6 +1,6 @@
-/// Where a peer listens: a host name or IP address and a port.
-///
-/// This code parses `host:port` and `[ipv6]:port`, with errors that say what is wrong. It must never resolve names.
+// Where a peer listens: a host name or IP address and a port.
+//
+// This code parses `host:port` and `[ipv6]:port`, with errors that say what is wrong. It must never resolve names.
 
 public struct PeerAddressError: Error, Hashable, Sendable, CustomStringConvertible {
     public var text: String

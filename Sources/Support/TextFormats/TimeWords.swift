@@ -1,7 +1,6 @@
 /// The words of a written time, read from left to right.
 ///
 /// The parser never guesses which number is the month: either the year comes first, or the month is given by name.
-
 struct TimeWords {
     private let bytes: [UInt8]
     private let hasFormBlanks: Bool
@@ -169,7 +168,8 @@ struct TimeWords {
             minutes = number
         }
         guard hours <= 23, minutes <= 59, digitsAhead == 0 else { return false }
-        (offsetSeconds, hasOffsetName) = (sign * (hours * 3_600 + minutes * 60), false)
+        offsetSeconds = sign * (hours * 3_600 + minutes * 60)
+        hasOffsetName = false
         return true
     }
 

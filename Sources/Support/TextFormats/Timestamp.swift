@@ -2,7 +2,6 @@
 ///
 /// Dates use the proleptic Gregorian calendar; `WrittenTime` reads other forms. Apply depends on this code, so it must
 /// not read a clock or locale, and must never change how it parses a text: replicas would diverge.
-
 public enum Timestamp {
     public static let nanosecondsPerSecond: Int64 = 1_000_000_000
 

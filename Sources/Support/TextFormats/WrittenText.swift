@@ -2,7 +2,6 @@
 ///
 /// This code decides which marks and line ends are accepted, and describes what it refuses. A text that can be stored
 /// as it is stays unchanged.
-
 public enum WrittenText {
     /// The bytes of a text as UTF-8 without a byte-order mark. UTF-16 and UTF-32 are known by their marks; without one,
     /// and where the bytes are not what their mark says, they are given back as they are.

@@ -2,7 +2,6 @@
 ///
 /// Ambiguous forms such as 01/02/2026 are refused. The reader consults neither the clock nor the machine's time zone; a
 /// caller that knows the zone passes it in.
-
 public struct WrittenTime: Hashable, Sendable {
     /// Maps a local wall-clock time, given as seconds since 1970 as if it were UTC, to its UTC offset in seconds.
     public typealias Zone = (_ wallSeconds: Int64) -> Int64

@@ -1,4 +1,3 @@
-/// A memory is attested exactly as long as it says what its signer has signed.
 import JSON
 import Operations
 import Testing
@@ -6,6 +5,7 @@ import Testing
 @testable import HTTPServer
 @testable import TestSupport
 
+/// A memory is attested exactly as long as it says what its signer has signed.
 struct AttestationTests {
     private static let secret = [UInt8](repeating: 7, count: 32)
     private let node: KeyedNode

@@ -1,4 +1,3 @@
-/// Every route, tool and stream in the table of docs/security.md is asked with every kind of key.
 import Foundation
 import JSON
 import Testing
@@ -9,6 +8,7 @@ import Testing
 @testable import StateMachine
 @testable import TestSupport
 
+/// Every route, tool and stream in the table of docs/security.md is asked with every kind of key.
 struct DoorTableTests {
     struct Door: CustomTestStringConvertible {
         var name: String

@@ -1,10 +1,10 @@
-/// An import puts no text under another's name.
 import JSON
 import Testing
 
 @testable import HTTPServer
 @testable import TestSupport
 
+/// An import puts no text under another's name.
 struct ImportedWriterTests {
     @Test(arguments: [false, true])
     func `whoever changed a text stays named`(isRenamed: Bool) async throws {

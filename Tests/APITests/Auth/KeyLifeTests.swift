@@ -1,4 +1,3 @@
-/// How keys are made, sent, limited and ended, and how a cluster goes from open to closed.
 import JSON
 import Testing
 
@@ -8,6 +7,7 @@ import Testing
 @testable import Server
 @testable import TestSupport
 
+/// How keys are made, sent, limited and ended, and how a cluster goes from open to closed.
 struct KeyLifeTests {
     private let create = "POST " + KeyedNode.keys
 

@@ -1,4 +1,3 @@
-/// An export carries signers and the signatures of links, and an import believes none unchecked.
 import JSON
 import Testing
 
@@ -6,6 +5,7 @@ import Testing
 @testable import Operations
 @testable import TestSupport
 
+/// An export carries signers and the signatures of links, and an import believes none unchecked.
 struct MovedSignaturesTests {
     @Test func `what was attested is so in the next cluster`() async throws {
         let node = try await KeyedNode.closed()

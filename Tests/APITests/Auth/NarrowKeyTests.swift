@@ -1,10 +1,10 @@
-/// A key that may write in one place and read in another, the names that it acts under, and the audit of it.
 import JSON
 import Testing
 
 @testable import HTTPServer
 @testable import TestSupport
 
+/// A key that may write in one place and read in another, the names that it acts under, and the audit of it.
 struct NarrowKeyTests {
     private let node: KeyedNode
 

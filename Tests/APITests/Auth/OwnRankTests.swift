@@ -1,10 +1,10 @@
-/// Orders and scores do not depend on rows that the key cannot read.
 import JSON
 import Testing
 
 @testable import HTTPServer
 @testable import TestSupport
 
+/// Orders and scores do not depend on rows that the key cannot read.
 struct OwnRankTests {
     @Test func `a narrow key is ranked as if the store held its rows alone`() async throws {
         let node = try await KeyedNode.closed()

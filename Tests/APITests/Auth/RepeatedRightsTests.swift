@@ -1,10 +1,10 @@
-/// A kept outcome is held to the key that repeats the request.
 import JSON
 import Testing
 
 @testable import HTTPServer
 @testable import TestSupport
 
+/// A kept outcome is held to the key that repeats the request.
 struct RepeatedRightsTests {
     @Test func `a narrower key of the same agent is not shown the memory`() async throws {
         let node = try await KeyedNode.closed()

@@ -1,4 +1,3 @@
-/// What was attested comes back from the archive as it went.
 import JSON
 import Testing
 
@@ -6,6 +5,7 @@ import Testing
 @testable import Operations
 @testable import TestSupport
 
+/// What was attested comes back from the archive as it went.
 struct RestoredSealTests {
     @Test func `a revoked signer's memory can be restored`() async throws {
         let node = try await KeyedNode.closed()

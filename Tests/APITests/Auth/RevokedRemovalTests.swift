@@ -1,9 +1,9 @@
-/// A key may be revoked between two steps of a removal.
 import Testing
 
 @testable import Operations
 @testable import TestSupport
 
+/// A key may be revoked between two steps of a removal.
 struct RevokedRemovalTests {
     @Test func `the refusal says what was removed before it`() {
         let refusal = OperationError(.notAdmitted)

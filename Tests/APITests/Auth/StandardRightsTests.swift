@@ -1,10 +1,10 @@
-/// The right to write gives no hold on a policy.
 import JSON
 import Testing
 
 @testable import HTTPServer
 @testable import TestSupport
 
+/// The right to write gives no hold on a policy.
 struct StandardRightsTests {
     private let policy = "{'namespace':'ops','governance':{'write':'any'}}"
 

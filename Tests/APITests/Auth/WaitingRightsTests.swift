@@ -1,10 +1,10 @@
-/// What waits for approval is held to its requester's rights when it is carried out.
 import JSON
 import Testing
 
 @testable import HTTPServer
 @testable import TestSupport
 
+/// What waits for approval is held to its requester's rights when it is carried out.
 struct WaitingRightsTests {
     @Test(arguments: ["moved", "standard", "revoked", "rotated", "expired"])
     func `an approval makes up for no right`(event: String) async throws {

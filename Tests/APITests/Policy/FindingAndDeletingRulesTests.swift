@@ -1,9 +1,9 @@
-/// Other rows never hide an answer, and a destructive request takes what it names and no more.
 import JSON
 import Testing
 
 @testable import TestSupport
 
+/// Other rows never hide an answer, and a destructive request takes what it names and no more.
 @Suite struct FindingAndDeletingRulesTests {
     private let node: RulesNode
     init() throws { node = try RulesNode() }

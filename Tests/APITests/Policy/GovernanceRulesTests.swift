@@ -1,10 +1,10 @@
-/// Policies hold at every door; links, standards and messages change only as far as was asked.
 import JSON
 import Operations
 import Testing
 
 @testable import TestSupport
 
+/// Policies hold at every door; links, standards and messages change only as far as was asked.
 @Suite struct GovernanceRulesTests {
     private let node: RulesNode
     init() throws { node = try RulesNode() }

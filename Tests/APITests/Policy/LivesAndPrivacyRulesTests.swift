@@ -1,10 +1,10 @@
-/// A life that somebody set is theirs, and so are their private memories, their name and their idempotency keys.
 import JSON
 import StateMachine
 import Testing
 
 @testable import TestSupport
 
+/// A life that somebody set is theirs, and so are their private memories, their name and their idempotency keys.
 @Suite struct LivesAndPrivacyRulesTests {
     private let node: RulesNode
     init() throws { node = try RulesNode() }

@@ -1,9 +1,9 @@
-/// What is exported can be imported, and is then all there.
 import JSON
 import Testing
 
 @testable import TestSupport
 
+/// What is exported can be imported, and is then all there.
 @Suite struct MovingRulesTests {
     private let node: RulesNode
     init() throws { node = try RulesNode() }

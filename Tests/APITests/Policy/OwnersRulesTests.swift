@@ -1,9 +1,9 @@
-/// Policies hold on the side ways to a memory, and do not lock out clients that have no lasting name.
 import JSON
 import Testing
 
 @testable import TestSupport
 
+/// Policies hold on the side ways to a memory, and do not lock out clients that have no lasting name.
 struct OwnersRulesTests {
     @Test(arguments: ["ai:editor@host:pid-", "host:laptop:pid-"])
     func `the next run of a client changes its memories and its policy`(_ client: String) async throws {

@@ -1,10 +1,10 @@
-/// Removals that are too large for one command. A step here holds three small memories.
 import JSON
 import StateMachine
 import Testing
 
 @testable import TestSupport
 
+/// Removals that are too large for one command. A step here holds three small memories.
 @Suite struct RemovalStepsTests {
     private let node: RulesNode
     private var service: LocalService { node.contract.service }

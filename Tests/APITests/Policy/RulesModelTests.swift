@@ -1,10 +1,10 @@
-/// Random requests against the model of the rules. `MNEME_RULES_REQUESTS` says how many, `MNEME_RULES_SEED` which.
 import Foundation
 import Harness
 import Testing
 
 @testable import TestSupport
 
+/// Random requests against the model of the rules. `MNEME_RULES_REQUESTS` says how many, `MNEME_RULES_SEED` which.
 @Suite struct RulesModelTests {
     private static func setting(_ name: String) -> Int? {
         ProcessInfo.processInfo.environment[name].flatMap { Int($0) }

@@ -1,4 +1,3 @@
-/// Backups of real nodes, restored into real nodes.
 import Client
 import ClusterTools
 import Drills
@@ -7,6 +6,7 @@ import JSON
 import Synchronization
 import Testing
 
+/// Backups of real nodes, restored into real nodes.
 @Suite(.serialized) struct BackupEndToEndTests {
     private final class Ledger: Sendable {
         let written = Mutex<[AcknowledgedMemory]>([])

@@ -1,10 +1,10 @@
-/// What the tests of backups and of the doctor share: commands that run to their end, and a node that sends what it is told.
 import Client
 import ClusterTools
 import Foundation
 import JSON
 import Testing
 
+/// What the tests of backups and of the doctor share: commands that run to their end, and a node that sends what it is told.
 extension Yard {
     /// Whatever a command keeps at home or in a scratch directory stays in the yard.
     static let enclosed = "export HOME=\"$PWD\" XDG_DATA_HOME= XDG_CONFIG_HOME= TMPDIR=\"$PWD\";"

@@ -1,9 +1,9 @@
-/// `mneme doctor` beside real nodes, stopped ones and none.
 import ClusterTools
 import Foundation
 import JSON
 import Testing
 
+/// `mneme doctor` beside real nodes, stopped ones and none.
 @Suite(.serialized) struct DoctorEndToEndTests {
     /// The checks that found a problem. Warnings depend on the machine.
     private func problems(_ yard: Yard, _ words: String, before: String = "exec") async throws -> [String] {

@@ -1,4 +1,3 @@
-/// Peers that were away, lost their teller, or will not take a thing: they have everything soon after.
 import Client
 import ClusterTools
 import Foundation
@@ -6,6 +5,7 @@ import JSON
 import LegacyPeer
 import Testing
 
+/// Peers that were away, lost their teller, or will not take a thing: they have everything soon after.
 @Suite(.serialized) struct AbsenceFederationTests {
     /// Writes of all kinds, some of them to what was written before.
     private struct Writer {

@@ -1,4 +1,3 @@
-/// Many rows, large rows, rows of one time, and rows that one side will not take.
 import Client
 import ClusterTools
 import Foundation
@@ -6,6 +5,7 @@ import JSON
 import LegacyPeer
 import Testing
 
+/// Many rows, large rows, rows of one time, and rows that one side will not take.
 @Suite(.serialized) struct AmountFederationTests {
     /// All of one time, a thousand for each push.
     private static func pushes(_ count: Int) -> [JSONValue] {

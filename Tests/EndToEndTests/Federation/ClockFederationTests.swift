@@ -1,4 +1,3 @@
-/// Stores that tell each other of the same titles while their clocks are an hour apart.
 import Client
 import ClusterTools
 import Foundation
@@ -8,6 +7,7 @@ import Posix
 import ShimState
 import Testing
 
+/// Stores that tell each other of the same titles while their clocks are an hour apart.
 @Suite(.serialized) struct ClockFederationTests {
     /// Stands between a node and its clock.
     private static let library = URL(fileURLWithPath: RealCluster.executable).deletingLastPathComponent()

@@ -1,10 +1,10 @@
-/// The ten kinds of change that v0.6.3 has, each told to a node of v0.6.3 in the form that it knows.
 import Client
 import ClusterTools
 import JSON
 import LegacyPeer
 import Testing
 
+/// The ten kinds of change that v0.6.3 has, each told to a node of v0.6.3 in the form that it knows.
 @Suite(.serialized) struct KindsFederationTests {
     /// W = 2 with one peer: when a write is answered, the peer has it.
     private func withPeer(_ body: (MemoryClient, FormerPeer) async throws -> Void) async throws {

@@ -1,6 +1,3 @@
-/// Real Mneme nodes beside nodes of v0.6.3 that know them, on free ports.
-///
-/// Tests ask the peers themselves what they hold, and never rely on what Mneme says about them.
 import Client
 import ClusterTools
 import Foundation
@@ -8,6 +5,9 @@ import JSON
 import LegacyPeer
 import Testing
 
+/// Real Mneme nodes beside nodes of v0.6.3 that know them, on free ports.
+///
+/// Tests ask the peers themselves what they hold, and never rely on what Mneme says about them.
 struct Mesh {
     struct Options {
         var nodes = 1

@@ -1,10 +1,10 @@
-/// Two single Mneme nodes that name each other as peers, each with a directory and a port that survive a restart.
 import Client
 import ClusterTools
 import JSON
 import Posix
 import Testing
 
+/// Two single Mneme nodes that name each other as peers, each with a directory and a port that survive a restart.
 final class MnemePair {
     let directory: String
     private let ports: [Int]

@@ -1,4 +1,3 @@
-/// Two Mneme stores that federate lose nothing when titles are reused, and keep what a client brings back.
 import Client
 import ClusterTools
 import Foundation
@@ -6,6 +5,7 @@ import JSON
 import LegacyPeer
 import Testing
 
+/// Two Mneme stores that federate lose nothing when titles are reused, and keep what a client brings back.
 @Suite(.serialized) struct MnemePairFederationTests {
     @Test func `a title that is stored, deleted and stored again is in both, and nothing is sent back`() async throws {
         try await MnemePair.run { pair in

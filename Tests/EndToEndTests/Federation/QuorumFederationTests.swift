@@ -1,4 +1,3 @@
-/// What a client sees while peers are up, slow, down or hanging: the table of v0.6.3, but never slower than it.
 import Client
 import ClusterTools
 import JSON
@@ -6,6 +5,7 @@ import LegacyPeer
 import Posix
 import Testing
 
+/// What a client sees while peers are up, slow, down or hanging: the table of v0.6.3, but never slower than it.
 @Suite(.serialized) struct QuorumFederationTests {
     /// What is wrong with the two peers.
     private enum Trouble: String, CaseIterable {

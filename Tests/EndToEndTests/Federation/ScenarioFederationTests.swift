@@ -1,5 +1,3 @@
-/// The situations in which v0.6.3 loses or splits what it acknowledged, with one node of Mneme in the mesh. Their numbers
-/// and their table are in docs/federation-scenarios.md; what is lost in a mesh too is expected here as lost.
 import Client
 import ClusterTools
 import Foundation
@@ -8,6 +6,8 @@ import LegacyPeer
 import Posix
 import Testing
 
+/// The situations in which v0.6.3 loses or splits what it acknowledged, with one node of Mneme in the mesh. Their numbers
+/// and their table are in docs/federation-scenarios.md; what is lost in a mesh too is expected here as lost.
 @Suite(.serialized) struct ScenarioFederationTests {
     private static func withPeer(
         quorum: Int = 2, catchUpSeconds: Int = 30, arguments: [String] = [],

@@ -1,10 +1,10 @@
-/// Titles that are reused, renamed and swapped beside a v0.6.3 node, which merges by title and keeps no tombstones.
 import Client
 import ClusterTools
 import JSON
 import LegacyPeer
 import Testing
 
+/// Titles that are reused, renamed and swapped beside a v0.6.3 node, which merges by title and keeps no tombstones.
 @Suite(.serialized) struct TitleFederationTests {
     /// Catch-up is off, so that only the sender can put the peer right.
     private static func withPeer(_ body: (MemoryClient, FormerPeer) async throws -> Void) async throws {

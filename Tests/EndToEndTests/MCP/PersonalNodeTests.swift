@@ -1,4 +1,5 @@
-/// The node that starts and ends by itself, with real processes.
+// The node that starts and ends by itself, with real processes.
+
 import Client
 import ClusterTools
 import Foundation

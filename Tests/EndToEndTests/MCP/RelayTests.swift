@@ -1,4 +1,3 @@
-/// `mneme mcp` between clients that misbehave and nodes that go away.
 import ClusterTools
 import Foundation
 import Harness
@@ -6,6 +5,7 @@ import JSON
 import Posix
 import Testing
 
+/// `mneme mcp` between clients that misbehave and nodes that go away.
 @Suite(.serialized) struct RelayTests {
     private static func store(_ title: String, _ content: String = "c") -> JSONValue {
         ["arguments": ["content": .string(content), "title": .string(title)], "name": "memory_store"]

@@ -1,6 +1,6 @@
-/// Linearizability by its definition: tries every order that real time allows. For a handful of operations.
 import HistoryCheckers
 
+/// Linearizability by its definition: tries every order that real time allows. For a handful of operations.
 enum OrderSearch {
     /// - Parameter step: the state after an operation; nil when its answer cannot have been given in this state.
     static func exists<State>(_ calls: [Call], from state: State, step: (State, Call) -> State?) -> Bool {

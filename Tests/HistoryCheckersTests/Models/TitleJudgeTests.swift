@@ -1,8 +1,8 @@
-/// The checker of the title workload finds losses on which all stores agree.
 import Testing
 
 @testable import HistoryCheckers
 
+/// The checker of the title workload finds losses on which all stores agree.
 @Suite struct TitleJudgeTests {
     private static func row(_ id: String, _ title: String, _ text: String) -> TitleRow {
         TitleRow(namespace: "t", id: id, title: title, text: text)

@@ -1,7 +1,6 @@
-/// The part of `ChaosRun` that changes who belongs to the cluster and who leads it, with clocks that differ.
-
 @testable import RaftCore
 
+/// The part of `ChaosRun` that changes who belongs to the cluster and who leads it, with clocks that differ.
 extension ChaosRun {
     mutating func prepareMembers() {
         cluster.usesClocks = true

@@ -1,7 +1,6 @@
-/// A seeded run of random faults over a `TestCluster`, then a calm phase that must converge (invariant 20).
-
 @testable import RaftCore
 
+/// A seeded run of random faults over a `TestCluster`, then a calm phase that must converge (invariant 20).
 struct ChaosRun {
     var cluster: TestCluster
     var random: SplitMix64

@@ -1,9 +1,8 @@
-/// One core without a cluster: a test plays its disk, its peers and its clock, and reads what it answers.
-
 import Testing
 
 @testable import RaftCore
 
+/// One core without a cluster: a test plays its disk, its peers and its clock, and reads what it answers.
 struct CoreDriver {
     var core: RaftCore
     /// Everything sent since the last look.

@@ -1,7 +1,6 @@
-/// How often a run came by the rare places; a fault test that never gets there proves nothing.
-
 @testable import RaftCore
 
+/// How often a run came by the rare places; a fault test that never gets there proves nothing.
 struct Coverage {
     var truncations = 0
     var resets = 0

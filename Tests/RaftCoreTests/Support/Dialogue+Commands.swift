@@ -1,3 +1,5 @@
+@testable import RaftCore
+
 /// The commands of dialogues. Nodes are named by their numbers.
 ///
 ///     cluster 3 [election=10 heartbeat=2 tail=500 append=200]   logs of a new cluster: `log 1 terms=1,1,2 term=3 vote=2`
@@ -7,9 +9,6 @@
 ///     deliver | drop [from=N] [to=N] [type=append] · write N · apply N · work · settle · quiet COMMAND
 ///     isolate N… · heal · crash N · restart N · compact N [keeping]
 ///     status [N] · log [N] · peers N · network · members [N]
-
-@testable import RaftCore
-
 extension Dialogue {
     mutating func run(_ line: String) throws {
         let words = line.split(separator: " ").map(String.init)

@@ -1,9 +1,8 @@
+@testable import RaftCore
+
 /// Plays a dialogue: carries out commands on a `TestCluster` and tells what came of them.
 ///
 /// Nothing happens unless a command asks for it.
-
-@testable import RaftCore
-
 struct Dialogue {
     var cluster = TestCluster()
     private(set) var output: [String] = []

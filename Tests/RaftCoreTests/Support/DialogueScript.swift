@@ -1,3 +1,5 @@
+import Foundation
+
 /// A dialogue: a text file of commands to a cluster of cores, each block followed by what must come of it.
 ///
 ///     # a comment
@@ -7,9 +9,6 @@
 ///     what the two commands printed
 ///
 /// A blank line ends a block. A blank line ends a block. This code knows the file format, but not the commands.
-
-import Foundation
-
 struct DialogueScript {
     struct Block {
         /// Comment lines before it, as they stand.

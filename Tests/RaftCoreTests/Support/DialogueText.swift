@@ -1,7 +1,6 @@
-/// How messages, writes and states read in a dialogue: one line each, nothing that the seed decides.
-
 @testable import RaftCore
 
+/// How messages, writes and states read in a dialogue: one line each, nothing that the seed decides.
 enum DialogueText {
     static func position(_ position: LogPosition) -> String {
         position == .zero ? "0" : "\(position.index.rawValue).\(position.term)"

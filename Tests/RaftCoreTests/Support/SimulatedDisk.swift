@@ -1,9 +1,8 @@
+@testable import RaftCore
+
 /// The durable side of one simulated node: requests wait in order, and a crash loses those not yet written.
 ///
 /// Applies `PersistRequest`s literally, so that a request that is wrong (a gap, a cut below the base) is caught here.
-
-@testable import RaftCore
-
 struct SimulatedDisk {
     var hardState = HardState()
     var base = LogPosition.zero

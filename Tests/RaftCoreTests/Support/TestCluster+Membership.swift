@@ -1,9 +1,8 @@
-/// Membership in a `TestCluster`: new processes, changes, and what became of them.
-
 import Testing
 
 @testable import RaftCore
 
+/// Membership in a `TestCluster`: new processes, changes, and what became of them.
 extension TestCluster {
     /// Starts a process that does not know its cluster yet; its place.
     @discardableResult

@@ -1,11 +1,10 @@
-/// A whole cluster in one value: cores, disks, a network that is just an array of messages, and `ClusterInvariants`
-/// after every event. Nothing happens by itself: a test, or `ChaosRun`, says what happens next.
-
 import InvariantCheckers
 import Testing
 
 @testable import RaftCore
 
+/// A whole cluster in one value: cores, disks, a network that is just an array of messages, and `ClusterInvariants`
+/// after every event. Nothing happens by itself: a test, or `ChaosRun`, says what happens next.
 struct TestCluster {
     static let smallOptions = CoreOptions(
         heartbeatTicks: 2, electionTimeoutTicks: 10, appendBytesMax: 200, inflightBytesMax: 400,

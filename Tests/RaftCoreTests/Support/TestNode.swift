@@ -1,7 +1,6 @@
-/// One simulated node: a core, its disk, its state machine (a chain of digests), and the work that is under way.
-
 @testable import RaftCore
 
+/// One simulated node: a core, its disk, its state machine (a chain of digests), and the work that is under way.
 struct TestNode {
     let id: NodeID
     var core: RaftCore

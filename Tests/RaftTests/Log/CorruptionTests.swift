@@ -1,10 +1,9 @@
-/// Damage anywhere is named and refused, never cut away.
-
 import Simulator
 import Testing
 
 @testable import Raft
 
+/// Damage anywhere is named and refused, never cut away.
 @Suite("Corruption")
 struct CorruptionTests {
     /// Several segments, several batches each.

@@ -1,10 +1,9 @@
-/// Damage outside the records: in `meta`, in the blank rest of a segment; and in the middle, by every way into the log.
-
 import Testing
 
 @testable import Raft
 @testable import Simulator
 
+/// Damage outside the records: in `meta`, in the blank rest of a segment; and in the middle, by every way into the log.
 @Suite("Damage everywhere")
 struct DamageEverywhereTests {
     /// Several segments, several batches each.

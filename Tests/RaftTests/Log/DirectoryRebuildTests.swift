@@ -1,10 +1,9 @@
-/// A damaged directory is put aside whole, and the node that takes its place is another one.
-
 import Foundation
 import Testing
 
 @testable import Raft
 
+/// A damaged directory is put aside whole, and the node that takes its place is another one.
 @Suite("Directory rebuild")
 struct DirectoryRebuildTests {
     private static let cluster = testIdentity.clusterID

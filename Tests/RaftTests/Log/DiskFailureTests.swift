@@ -1,10 +1,9 @@
-/// Disks that fail, fill up, or belong to someone else.
-
 import Simulator
 import Testing
 
 @testable import Raft
 
+/// Disks that fail, fill up, or belong to someone else.
 @Suite("Disk failures")
 struct DiskFailureTests {
     @Test(

@@ -1,9 +1,8 @@
-/// The envelope and the checksum.
-
 import Testing
 
 @testable import Raft
 
+/// The envelope and the checksum.
 @Suite("Entry compression")
 struct EntryCompressionTests {
     @Test("what goes in comes out, at every size", arguments: [0, 1, 5, 127, 128, 129, 300, 4096, 70_000])

@@ -1,8 +1,8 @@
-/// Small commands against the shared dictionary: what our encoder writes, liblz4 reads.
 import Testing
 
 @testable import Raft
 
+/// Small commands against the shared dictionary: what our encoder writes, liblz4 reads.
 @Suite struct EntryDictionaryTests {
     private static let note = """
         The customer would rather receive the invoice at the beginning of the month, because their accounting \

@@ -1,10 +1,9 @@
-/// An identity is drawn once, kept for ever, and never guessed.
-
 import Simulator
 import Testing
 
 @testable import Raft
 
+/// An identity is drawn once, kept for ever, and never guessed.
 @Suite("Identity")
 struct IdentityTests {
     private static let cluster = [UInt8](1...16)

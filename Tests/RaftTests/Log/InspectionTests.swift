@@ -1,11 +1,10 @@
-/// `mneme log inspect`: shows everything, changes nothing, judges like a start does.
-
 import Foundation
 import Simulator
 import Testing
 
 @testable import Raft
 
+/// `mneme log inspect`: shows everything, changes nothing, judges like a start does.
 @Suite("Log inspection")
 struct InspectionTests {
     private func sampleDisk() throws -> MemoryDisk {

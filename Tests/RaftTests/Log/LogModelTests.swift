@@ -1,4 +1,4 @@
-/// The log against a plain list: random appends, overwrites, compactions, resets and power cuts at every I/O step.
+// The log against a plain list: random appends, overwrites, compactions, resets and power cuts at every I/O step.
 
 import Simulator
 import Testing

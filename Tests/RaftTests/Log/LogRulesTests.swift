@@ -1,10 +1,9 @@
-/// What the log accepts, and what it refuses to write.
-
 import Simulator
 import Testing
 
 @testable import Raft
 
+/// What the log accepts, and what it refuses to write.
 @Suite("Log rules")
 struct LogRulesTests {
     private func refusal(_ requests: [PersistRequest], after: [PersistRequest]) throws -> String {

@@ -1,4 +1,4 @@
-/// Small logs for tests: tiny segments, fixed salts, entries that say where they belong.
+// Small logs for tests: tiny segments, fixed salts, entries that say where they belong.
 
 import Simulator
 import Synchronization

@@ -1,10 +1,9 @@
-/// Bytes that were all valid once, but not together: lost writes, writes that came back, files of two pasts.
-
 import Simulator
 import Testing
 
 @testable import Raft
 
+/// Bytes that were all valid once, but not together: lost writes, writes that came back, files of two pasts.
 @Suite("Mixed histories")
 struct MixedHistoryTests {
     /// A second disk with the same bytes.

@@ -1,4 +1,4 @@
-/// The real directory, and the twin held against it.
+// The real directory, and the twin held against it.
 
 import Foundation
 import Simulator

@@ -1,10 +1,9 @@
-/// Interrupted writes and damage: which is which, byte for byte.
-
 import Simulator
 import Testing
 
 @testable import Raft
 
+/// Interrupted writes and damage: which is which, byte for byte.
 @Suite("Torn writes")
 struct TornWriteTests {
     /// Before and after of one append of several sectors, durably.

@@ -1,4 +1,4 @@
-/// What the tests of the apply lane run it on: a state machine that only notes, and virtual time.
+// What the tests of the apply lane run it on: a state machine that only notes, and virtual time.
 
 @testable import Raft
 @testable import Simulator

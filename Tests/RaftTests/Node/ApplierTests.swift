@@ -1,4 +1,4 @@
-/// The apply lane by itself, on virtual time: order, batches, how long it may wait for more, and what ends it.
+// The apply lane by itself, on virtual time: order, batches, how long it may wait for more, and what ends it.
 
 import Testing
 

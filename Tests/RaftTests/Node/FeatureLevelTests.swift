@@ -1,10 +1,9 @@
-/// Builds of different age in one cluster: the feature level rises when every member follows it, not before, and a build
-/// that cannot follow it does not run on.
-
 import Raft
 import Simulator
 import Testing
 
+/// Builds of different age in one cluster: the feature level rises when every member follows it, not before, and a build
+/// that cannot follow it does not run on.
 @Suite struct FeatureLevelTests {
     private static func cluster(olderBuilds: [NodeID]) throws -> ListCluster {
         var options = ListCluster.Options()

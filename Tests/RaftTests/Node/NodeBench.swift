@@ -1,11 +1,10 @@
-/// A few whole nodes on virtual time over a network that loses nothing but what is cut: for tests of what a node tells its
-/// callers, where the faults of the simulator would only be in the way.
-
 import Testing
 
 @testable import Raft
 @testable import Simulator
 
+/// A few whole nodes on virtual time over a network that loses nothing but what is cut: for tests of what a node tells its
+/// callers, where the faults of the simulator would only be in the way.
 final class NodeBench: @unchecked Sendable {
     // Sendable: used on the thread that runs virtual time only.
     final class Place: @unchecked Sendable {

@@ -1,10 +1,9 @@
-/// What a node tells its callers about membership, leadership and leases.
-
 import Testing
 
 @testable import Raft
 @testable import Simulator
 
+/// What a node tells its callers about membership, leadership and leases.
 @Suite struct NodeMembershipTests {
     private static func ids(_ numbers: UInt64...) -> [NodeID] { numbers.map { NodeID($0) } }
     private static let three = Configuration(voters: ids(1, 2, 3))

@@ -1,10 +1,9 @@
-/// Do log and state machine belong together? Every row of the decision, and the same over a real log.
-
 import Testing
 
 @testable import Raft
 @testable import Simulator
 
+/// Do log and state machine belong together? Every row of the decision, and the same over a real log.
 @Suite struct NodeRecoveryTests {
     private static func at(_ index: UInt64, _ term: UInt64) -> LogPosition {
         LogPosition(index: LogIndex(index), term: Term(term))

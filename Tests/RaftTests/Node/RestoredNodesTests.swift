@@ -1,10 +1,9 @@
-/// Whole nodes whose disks are put back from earlier copies: whoever finds it out stops with words.
-
 import Raft
 import Testing
 
 @testable import Simulator
 
+/// Whole nodes whose disks are put back from earlier copies: whoever finds it out stops with words.
 @Suite struct RestoredNodesTests {
     /// Ten more writes, through whoever leads.
     private func write(_ cluster: ListCluster, _ prefix: String) throws {

@@ -1,10 +1,9 @@
-/// Every start gets a greater number than all before it, whatever happened to the disk in between.
-
 import Simulator
 import Testing
 
 @testable import Raft
 
+/// Every start gets a greater number than all before it, whatever happened to the disk in between.
 @Suite struct RunCounterTests {
     @Test func `numbers grow by one from one`() throws {
         let disk = MemoryDisk()

@@ -1,10 +1,9 @@
-/// Runs and what is remembered of them: durable, bounded, and enough to know an older copy of a directory.
-
 import Simulator
 import Testing
 
 @testable import Raft
 
+/// Runs and what is remembered of them: durable, bounded, and enough to know an older copy of a directory.
 @Suite struct RunHistoryTests {
     private func begin(_ disk: MemoryDisk, _ mark: UInt64) throws -> RunHistory {
         try RunHistory.begin(disk: disk) { mark }

@@ -1,9 +1,8 @@
-/// Bug 70: what a leader has taken up once it must not take up again, whatever the network repeats.
-
 import Testing
 
 @testable import RaftCore
 
+/// Bug 70: what a leader has taken up once it must not take up again, whatever the network repeats.
 @Suite struct SeenProposalsTests {
     private static let run: UInt64 = 1 << 40
 

@@ -1,10 +1,9 @@
-/// Whole nodes on virtual time against single faults, each placed where it hurts, and against swarms of them.
-
 import Raft
 import Simulator
 import Synchronization
 import Testing
 
+/// Whole nodes on virtual time against single faults, each placed where it hurts, and against swarms of them.
 @Suite struct SimulatedFaultTests {
     private static func bytes(_ text: String) -> [UInt8] { Array(text.utf8) }
     private static let second: UInt64 = 1_000_000_000

@@ -1,7 +1,7 @@
-/// A simulated cluster over the list machine, with the record of what was acknowledged, for tests that place each fault
-/// by hand.
-///
-/// A node that stops itself is reported as a failure, unless a requested fault explains it.
+// A simulated cluster over the list machine, with the record of what was acknowledged, for tests that place each fault
+// by hand.
+//
+// A node that stops itself is reported as a failure, unless a requested fault explains it.
 
 import Raft
 import Simulator

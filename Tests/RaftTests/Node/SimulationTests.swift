@@ -1,10 +1,9 @@
-/// Seeds of the simulator, run as tests: few here, thousands with `make sim`.
-
 import Raft
 import Testing
 
 @testable import Simulator
 
+/// Seeds of the simulator, run as tests: few here, thousands with `make sim`.
 @Suite struct SimulationTests {
     private func run(_ seed: UInt64, _ profile: Profile, _ change: (inout Plan) -> Void = { _ in }) -> RunOutcome {
         var plan = Plan.drawn(seed: seed, profile: profile)

@@ -1,9 +1,8 @@
-/// The receiving end of a snapshot transfer, driven by hand: what is lost, doubled, damaged or late must cost time only.
-
 import Testing
 
 @testable import Raft
 
+/// The receiving end of a snapshot transfer, driven by hand: what is lost, doubled, damaged or late must cost time only.
 @Suite struct SnapshotReceiverTests {
     private static let leader = NodeID(1)
     private static let peer = NodeID(2)

@@ -1,9 +1,8 @@
-/// The sending end of a snapshot transfer, driven by hand: what is lost, doubled, late, refused or slow must cost time only.
-
 import Testing
 
 @testable import Raft
 
+/// The sending end of a snapshot transfer, driven by hand: what is lost, doubled, late, refused or slow must cost time only.
 @Suite struct SnapshotTransferTests {
     private static let peer = NodeID(2)
     private static let file = SnapshotFile(

@@ -1,4 +1,4 @@
-/// A disk that fills up under a running log: noticed early, survived by the reserve, and left again when there is room.
+// A disk that fills up under a running log: noticed early, survived by the reserve, and left again when there is room.
 
 import Simulator
 import Synchronization

@@ -1,9 +1,8 @@
-/// One seeded run of many kinds of trouble. Each seed first draws which kinds it has at all, so that some runs are all
-/// disk and others all network, and rare combinations are not drowned in the common ones.
-
 import Raft
 import Simulator
 
+/// One seeded run of many kinds of trouble. Each seed first draws which kinds it has at all, so that some runs are all
+/// disk and others all network, and rare combinations are not drowned in the common ones.
 struct SwarmRun {
     enum Trouble: CaseIterable {
         case roughNetwork, isolation, oneWayCut, crash, kill, restartStorm, diskError, powerCutInOperation, fullDisk

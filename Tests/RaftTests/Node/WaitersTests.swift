@@ -1,4 +1,4 @@
-/// Who is told what, and when: the table of waiting proposals and reads.
+// Who is told what, and when: the table of waiting proposals and reads.
 
 import Synchronization
 import Testing

@@ -1,9 +1,8 @@
-/// Clusters of one name are told apart at every stage of their lives, and the nodes of one cluster never are.
-
 import Raft
 import Simulator
 import Testing
 
+/// Clusters of one name are told apart at every stage of their lives, and the nodes of one cluster never are.
 @Suite struct ClusterIdentityTests {
     /// The directories of cluster 100 are 101, 102 and so on.
     private func node(

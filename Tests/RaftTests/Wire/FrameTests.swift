@@ -1,8 +1,7 @@
-/// Frames in every way a network can cut and damage them.
-
 import Raft
 import Testing
 
+/// Frames in every way a network can cut and damage them.
 @Suite("Frames")
 struct FrameTests {
     /// Feeds `bytes` in pieces and returns the bodies.

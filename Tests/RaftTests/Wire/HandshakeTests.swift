@@ -1,8 +1,7 @@
-/// The handshake: its bytes and who is refused for what.
-
 import Raft
 import Testing
 
+/// The handshake: its bytes and who is refused for what.
 @Suite("Handshake")
 struct HandshakeTests {
     static let cluster = [UInt8](1...16)

@@ -1,4 +1,4 @@
-/// Transports against peers that do not behave: they read nothing, say nothing, lie about who they are, or send noise.
+// Transports against peers that do not behave: they read nothing, say nothing, lie about who they are, or send noise.
 
 import NIOCore
 import NIOPosix

@@ -1,8 +1,7 @@
-/// The codec against generated, cut, flipped and random bytes.
-
 import Raft
 import Testing
 
+/// The codec against generated, cut, flipped and random bytes.
 @Suite("Message codec")
 struct MessageCodecTests {
     @Test("every kind of message survives encoding and decoding")

@@ -1,11 +1,10 @@
-/// Transports that tell runs apart: an older copy of a directory finds out before it says anything, others are not held up.
-
 import Raft
 import Simulator
 import Testing
 
 @testable import RaftTCP
 
+/// Transports that tell runs apart: an older copy of a directory finds out before it says anything, others are not held up.
 @Suite("Directories put back from older copies, over TCP")
 struct OutdatedDirectoryTests {
     private let kept = WireRecorder<PeerMarks>()

@@ -1,8 +1,7 @@
-/// Parsing of peer addresses.
-
 import RaftTCP
 import Testing
 
+/// Parsing of peer addresses.
 @Suite("Peer addresses")
 struct PeerAddressTests {
     @Test("names, IPv4 and bracketed IPv6 addresses are read and written back")

@@ -1,8 +1,7 @@
-/// Who is let in: every row of the decision.
-
 import Raft
 import Testing
 
+/// Who is let in: every row of the decision.
 @Suite("Peer admission")
 struct PeerAdmissionTests {
     private static let cluster = [UInt8](1...16)

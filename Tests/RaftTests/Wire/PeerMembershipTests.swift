@@ -1,9 +1,8 @@
-/// Transports while the membership changes: who is refused, who is still talked to, who is answered before he is known.
-
 import Raft
 import RaftTCP
 import Testing
 
+/// Transports while the membership changes: who is refused, who is still talked to, who is answered before he is known.
 @Suite("Transport and membership")
 struct PeerMembershipTests {
     /// Voters 1 and 2, the latter bound to `directory`; 3 was removed.

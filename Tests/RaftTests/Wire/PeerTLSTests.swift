@@ -1,4 +1,3 @@
-/// Transports with certificates: who is let in as which node, and what new files do to connections that are open.
 import ClusterTools
 import Foundation
 import Posix
@@ -7,6 +6,7 @@ import RaftTCP
 import TLS
 import Testing
 
+/// Transports with certificates: who is let in as which node, and what new files do to connections that are open.
 @Suite(.timeLimit(.minutes(1))) final class PeerTLSTests {
     private let directory: ClusterTools.TemporaryDirectory
     private let ours: CertificateFolder

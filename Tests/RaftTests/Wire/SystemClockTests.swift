@@ -1,10 +1,9 @@
-/// The real clock and the event-loop lane.
-
 import NIOPosix
 import Raft
 import RaftTCP
 import Testing
 
+/// The real clock and the event-loop lane.
 @Suite("System clock")
 struct SystemClockTests {
     @Test("monotonic time never goes back and wall time is in this century")

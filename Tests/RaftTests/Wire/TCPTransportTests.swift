@@ -1,4 +1,4 @@
-/// Transports over loopback: both ways, restarts, refusals, full queues, ports in use.
+// Transports over loopback: both ways, restarts, refusals, full queues, ports in use.
 
 import Logging
 import NIOCore

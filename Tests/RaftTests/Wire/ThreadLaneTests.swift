@@ -1,8 +1,7 @@
-/// The thread lane: order, identity, stopping.
-
 import Raft
 import Testing
 
+/// The thread lane: order, identity, stopping.
 @Suite("Thread lane")
 struct ThreadLaneTests {
     @Test("work of one submitter runs in order and never inline")

@@ -1,4 +1,4 @@
-/// Collects what callbacks report and lets a test wait for it, with a deadline.
+// Collects what callbacks report and lets a test wait for it, with a deadline.
 
 import Synchronization
 

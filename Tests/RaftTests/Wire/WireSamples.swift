@@ -1,4 +1,4 @@
-/// Seeded messages of every kind, for the tests of the wire.
+// Seeded messages of every kind, for the tests of the wire.
 
 import Raft
 

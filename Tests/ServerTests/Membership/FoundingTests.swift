@@ -1,4 +1,3 @@
-/// The founding file, the flags beside it, and what the cluster says: which of them counts, and which mistakes are certain.
 import Foundation
 import Logging
 import Raft
@@ -7,6 +6,7 @@ import Testing
 
 @testable import Server
 
+/// The founding file, the flags beside it, and what the cluster says: which of them counts, and which mistakes are certain.
 @Suite("How a directory came to its cluster")
 struct FoundingTests {
     private func founding(joining: Bool = false) -> Founding {

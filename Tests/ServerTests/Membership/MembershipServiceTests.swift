@@ -1,10 +1,10 @@
-/// Every step of a change, against a scripted node and a clock that only moves when the service pauses.
 import Raft
 import Testing
 
 @testable import Server
 @testable import Service
 
+/// Every step of a change, against a scripted node and a clock that only moves when the service pauses.
 @Suite("Changes of membership, step by step")
 struct MembershipServiceTests {
     private func service(_ door: ScriptedDoor) -> MembershipService {

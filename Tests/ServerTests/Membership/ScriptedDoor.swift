@@ -1,12 +1,12 @@
-/// A node as `MembershipService` sees it, without one: a configuration that tests set, answers that tests queue, and a
-/// clock that moves with every pause.
-///
-/// It never waits in real time.
 import Raft
 import Synchronization
 
 @testable import Server
 
+/// A node as `MembershipService` sees it, without one: a configuration that tests set, answers that tests queue, and a
+/// clock that moves with every pause.
+///
+/// It never waits in real time.
 final class ScriptedDoor: MembershipDoor {
     private struct State {
         var facts: MembershipFacts

@@ -1,9 +1,9 @@
-/// When the backlog of vectors rests, and for how long, on a machine and a clock that are made up.
 import Synchronization
 import Testing
 
 @testable import Server
 
+/// When the backlog of vectors rests, and for how long, on a machine and a clock that are made up.
 @Suite struct BacklogPaceTests {
     /// - Returns: the milliseconds of rest after one round.
     private static func rest(

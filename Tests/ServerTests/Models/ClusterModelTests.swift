@@ -1,4 +1,5 @@
-/// Whole nodes change their embedding model while they serve.
+// Whole nodes change their embedding model while they serve.
+
 import Client
 import ClusterTools
 import Dispatch

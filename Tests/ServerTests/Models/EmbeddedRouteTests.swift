@@ -1,4 +1,5 @@
-/// What the routes say and do on a node that has an embedder; where a node looks for its model; and who waits for it.
+// What the routes say and do on a node that has an embedder; where a node looks for its model; and who waits for it.
+
 import Dispatch
 import Foundation
 import JSON

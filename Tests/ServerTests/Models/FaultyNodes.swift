@@ -1,7 +1,3 @@
-/// Two nodes of one pretended store that can be told to forget, to keep what was deleted, or to say nothing: what the
-/// freshness run has to notice.
-///
-/// They serve only the routes that the run needs, and misbehave only as they are told.
 import Client
 import Foundation
 import JSON
@@ -10,6 +6,10 @@ import Synchronization
 @testable import Drills
 @testable import TestSupport
 
+/// Two nodes of one pretended store that can be told to forget, to keep what was deleted, or to say nothing: what the
+/// freshness run has to notice.
+///
+/// They serve only the routes that the run needs, and misbehave only as they are told.
 final class FaultyNodes: Sendable {
     enum Fault: String, Sendable, CaseIterable {
         case none

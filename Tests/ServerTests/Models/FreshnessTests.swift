@@ -1,5 +1,3 @@
-/// What is stored, changed or deleted through one node is at once so for a recall through another; and the run that says
-/// so notices when it is not. The same rounds as `mneme drill freshness`, which has real processes and the real model.
 import Client
 import JSON
 import StateMachine
@@ -12,6 +10,8 @@ import Testing
 @testable import Operations
 @testable import TestSupport
 
+/// What is stored, changed or deleted through one node is at once so for a recall through another; and the run that says
+/// so notices when it is not. The same rounds as `mneme drill freshness`, which has real processes and the real model.
 @Suite("Freshness of recall", .serialized, .timeLimit(.minutes(2)))
 struct FreshnessTests {
     @Test func `what is written through one node is found, or not found, through another at once`() async throws {

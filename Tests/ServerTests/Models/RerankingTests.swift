@@ -1,4 +1,5 @@
-/// What a reranker changes in a recall, and what it must not.
+// What a reranker changes in a recall, and what it must not.
+
 import Dispatch
 import Foundation
 import JSON

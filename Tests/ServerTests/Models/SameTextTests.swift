@@ -1,4 +1,5 @@
-/// A text is a duplicate of itself, whoever computed the stored vector.
+// A text is a duplicate of itself, whoever computed the stored vector.
+
 import Testing
 
 @testable import Operations

@@ -1,3 +1,5 @@
+import Foundation
+
 /// The program behind `bench/ann/run` and `bench/embedding/run`: makes vectors of texts, and answers the `compare` of
 /// each for our index or our embedder.
 ///
@@ -6,8 +8,6 @@
 ///     ann-bench time-embedding MODEL-DIRECTORY
 ///
 /// It is not part of the product.
-import Foundation
-
 @main
 struct AnnBench {
     static func main() async {

@@ -1,11 +1,11 @@
+import Embedding
+import Foundation
+
 /// Embeds the lines of a file with the product's embedder: little-endian single precision, one vector after another.
 ///
 /// It goes on where an earlier run ended, be it complete with fewer texts or broken off: what is there is kept if its
 /// first and its last vector are, bit for bit, what their texts give now. This keeps vectors of different models or
 /// texts from being mixed. The output gets its final name when it is complete.
-import Embedding
-import Foundation
-
 struct EmbedCommand {
     private static let blockTexts = 64
     /// One progress line, and one write.

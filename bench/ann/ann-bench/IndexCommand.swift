@@ -1,3 +1,6 @@
+import Foundation
+import VectorIndex
+
 /// The index's side of `bench/ann/compare`: builds and searches on command, one line in, one line out, so that the
 /// script can let the libraries take turns within one run.
 ///
@@ -11,9 +14,6 @@
 ///
 /// The first vectors of the file are put into the index, the ones after them are the queries. The command must print
 /// nothing but answers.
-import Foundation
-import VectorIndex
-
 struct IndexCommand {
     private let vectors: [[Float]]
     private let queries: [[Float]]

@@ -1,11 +1,11 @@
+import Dispatch
+import VectorIndex
+
 /// Searches alone, and then while two other threads append vectors and link them: what writing costs a reader.
 ///
 ///     mixed ALONE-P50 ALONE-P99 MIXED-P50 MIXED-P99 COUNT      (microseconds)
 ///
 /// The threads have ended when it returns. Appends are paced; otherwise it would only measure an overloaded machine.
-import Dispatch
-import VectorIndex
-
 struct MixedLoad {
     /// Ten a millisecond: more than anybody embeds.
     private static let appendedAtOnce = 10

@@ -1,3 +1,6 @@
+import Embedding
+import Foundation
+
 /// The embedder's side of `bench/embedding/compare`: embeds on command, one line in, one line out, so that the script
 /// can let the libraries take turns within one run.
 ///
@@ -5,9 +8,6 @@
 ///
 /// The texts of a line are embedded one by one, in one thread; a time is that of the processor for one text. The
 /// command must print nothing but answers, and do no I/O between two texts of a line.
-import Embedding
-import Foundation
-
 struct TimeEmbeddingCommand {
     private struct Answer: Encodable {
         let kernels: String

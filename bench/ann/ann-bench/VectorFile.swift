@@ -1,8 +1,8 @@
+import Foundation
+
 /// A mapped file of little-endian single-precision vectors.
 ///
 /// The mapping is read-only.
-import Foundation
-
 struct VectorFile {
     let dimension: Int
     let count: Int

@@ -1,3 +1,5 @@
+import JSON
+
 /// Whether the answers of registers agree with the log indexes that came with them, and those with real time.
 ///
 /// A change has an index of its own, a read the applied index that it saw. Put in that order, each answer has to follow
@@ -6,8 +8,6 @@
 /// `RegisterJudge` and never replaces it: if only this one objects, the server reports wrong indexes.
 ///
 /// A change of unknown outcome never makes a history invalid; see `UnknownChanges`.
-import JSON
-
 public enum IndexOrderJudge {
     /// - Parameters:
     ///   - calls: `read`, `write` and `cas`; see `RegisterHistory`.

@@ -1,8 +1,9 @@
-/// The invariants that only show over several nodes at once (15 to 18, and 1 and 2 across restarts), for tests and the
-/// simulator: call `check` after every event with a view of every node, the crashed ones' disks included.
-///
-/// The check remembers all leaders, votes, entries, commits and digests that it has seen. It reads only the views and
-/// never influences the nodes. Work per call is proportional to what is new.
+// The invariants that only show over several nodes at once (15 to 18, and 1 and 2 across restarts), for tests and the
+// simulator: call `check` after every event with a view of every node, the crashed ones' disks included.
+//
+// The check remembers all leaders, votes, entries, commits and digests that it has seen. It reads only the views and
+// never influences the nodes. Work per call is proportional to what is new.
+
 import RaftCore
 
 public struct ClusterViolation: Hashable, Sendable, CustomStringConvertible {

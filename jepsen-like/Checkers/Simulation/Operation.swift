@@ -1,6 +1,6 @@
-/// One operation of one client, from its invocation to its end, if that was seen.
-///
-/// It holds only what a client can know, which includes the indexes and ages that a node reported.
+// One operation of one client, from its invocation to its end, if that was seen.
+//
+// It holds only what a client can know, which includes the indexes and ages that a node reported.
 
 /// What a read was promised.
 public enum ReadConsistency: UInt8, Sendable, Hashable {

@@ -1,13 +1,13 @@
-/// Decides whether the history of one register is linearizable.
-///
-/// Wing and Gong's search in Lowe's just-in-time form ("Testing for linearizability", 2017): the history is swept once;
-/// an operation is given its place in the order at the latest when it returns, and only what a return needs is placed.
-/// The search state is a set of configurations, each a bit set of the pending operations already placed and the value
-/// of the register; equal ones are met once. Two facts keep the set small and lose nothing: an operation that changes
-/// nothing may be placed as soon as its result fits; and a configuration that has, for the same value, spent more open
-/// operations than another can do nothing that the other cannot.
-///
-/// An unfinished check never reports a history as linearizable.
+// Decides whether the history of one register is linearizable.
+//
+// Wing and Gong's search in Lowe's just-in-time form ("Testing for linearizability", 2017): the history is swept once;
+// an operation is given its place in the order at the latest when it returns, and only what a return needs is placed.
+// The search state is a set of configurations, each a bit set of the pending operations already placed and the value
+// of the register; equal ones are met once. Two facts keep the set small and lose nothing: an operation that changes
+// nothing may be placed as soon as its result fits; and a configuration that has, for the same value, spent more open
+// operations than another can do nothing that the other cannot.
+//
+// An unfinished check never reports a history as linearizable.
 
 struct RegisterStep {
     enum Kind: UInt8 { case write, swap, mismatch, read, openWrite, openSwap }

@@ -1,6 +1,6 @@
-/// The vocabulary of the register workload: what a client asks, what the log carries, and what it is answered.
-///
-/// The state machine, the workload and the checkers share these values, which know nothing of nodes, terms or bytes.
+// The vocabulary of the register workload: what a client asks, what the log carries, and what it is answered.
+//
+// The state machine, the workload and the checkers share these values, which know nothing of nodes, terms or bytes.
 
 public enum Action: UInt8, Sendable, Hashable {
     /// Opens a session; its name is the log index of this request.

@@ -1,10 +1,10 @@
-/// One `mneme mcp` process, spoken to as an MCP client does: by lines over two pipes.
 import ClusterTools
 import Foundation
 import JSON
 import Posix
 import Synchronization
 
+/// One `mneme mcp` process, spoken to as an MCP client does: by lines over two pipes.
 public final class AgentProcess: Sendable {
     private static let patienceMilliseconds: Int32 = 60_000
 

@@ -1,7 +1,3 @@
-/// Many agents of one person start at once on an empty directory and store, while they and their node are killed.
-///
-/// Each title is stored once, so an answer that says `duplicate` proves that a retry took effect twice. Half of the agents
-/// bring keys of their own, which must also hold across their own death; the others rely on those of `mneme mcp`.
 import Client
 import ClusterTools
 import Foundation
@@ -9,6 +5,10 @@ import JSON
 import Posix
 import Synchronization
 
+/// Many agents of one person start at once on an empty directory and store, while they and their node are killed.
+///
+/// Each title is stored once, so an answer that says `duplicate` proves that a retry took effect twice. Half of the agents
+/// bring keys of their own, which must also hold across their own death; the others rely on those of `mneme mcp`.
 public final class AgentsCase: Sendable {
     /// So often each agent is killed, and so often the node.
     private static let killsEach = 3

@@ -1,6 +1,7 @@
-/// What the harness needs of a database to run and to judge it.
-///
-/// An implementation must never claim more about an outcome than the database did.
+// What the harness needs of a database to run and to judge it.
+//
+// An implementation must never claim more about an outcome than the database did.
+
 import Client
 import JSON
 

@@ -1,10 +1,10 @@
-/// Registers and sets over etcd's JSON gateway.
-///
-/// Anything but a clear answer counts as unknown, because etcd promises no more about its errors.
 import Client
 import Foundation
 import JSON
 
+/// Registers and sets over etcd's JSON gateway.
+///
+/// Anything but a clear answer counts as unknown, because etcd promises no more about its errors.
 extension EtcdDatabase {
     public func perform(_ operation: StoreOperation, on connection: NodeConnection) async -> Answer {
         switch operation {

@@ -1,8 +1,3 @@
-/// etcd, a database that this project did not write: what the harness is tested against.
-///
-/// With its ordinary reads it must pass. With serializable ones, which its own documentation calls possibly stale
-/// ("Range ... serializable", etcd API reference), a partition must make the harness report stale reads. The cluster
-/// runs Debian's `etcd`, and nothing here changes what is judged.
 import Client
 import ClusterTools
 import Foundation
@@ -10,6 +5,11 @@ import JSON
 import Posix
 import Synchronization
 
+/// etcd, a database that this project did not write: what the harness is tested against.
+///
+/// With its ordinary reads it must pass. With serializable ones, which its own documentation calls possibly stale
+/// ("Range ... serializable", etcd API reference), a partition must make the harness report stale reads. The cluster
+/// runs Debian's `etcd`, and nothing here changes what is judged.
 public final class EtcdDatabase: Database {
     public struct Options: Sendable {
         public var executable = "etcd"

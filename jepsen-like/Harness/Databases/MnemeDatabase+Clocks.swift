@@ -1,7 +1,7 @@
-/// What nodes know of each other's clocks.
 import Client
 import JSON
 
+/// What nodes know of each other's clocks.
 extension MnemeDatabase {
     /// Waits until every node that runs has compared its clock with the others': until then it goes by its own.
     /// - Returns: those that have not.

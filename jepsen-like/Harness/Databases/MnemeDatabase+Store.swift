@@ -1,9 +1,9 @@
-/// Registers and sets over Mneme's API, and the one place that says what its answers mean.
-///
-/// An operation counts as failed only if the node promised that it had no effect.
 import Client
 import JSON
 
+/// Registers and sets over Mneme's API, and the one place that says what its answers mean.
+///
+/// An operation counts as failed only if the node promised that it had no effect.
 extension MnemeDatabase {
     static let requestLimit = Duration.seconds(5)
 

@@ -1,6 +1,3 @@
-/// Mneme as the harness runs it: real `mneme serve` processes, known to each other through the fault proxy.
-///
-/// The harness talks to nodes only through their public API.
 import Client
 import ClusterTools
 import Foundation
@@ -8,6 +5,9 @@ import JSON
 import Posix
 import Synchronization
 
+/// Mneme as the harness runs it: real `mneme serve` processes, known to each other through the fault proxy.
+///
+/// The harness talks to nodes only through their public API.
 public final class MnemeDatabase: Database {
     public struct Options: Sendable {
         public var executable: String

@@ -1,11 +1,11 @@
-/// The HTTP connection of one client process to one node.
-///
-/// Each request is sent exactly once: a harness that silently repeated writes would find its own bugs.
 import Client
 import JSON
 import NIOCore
 import NIOPosix
 
+/// The HTTP connection of one client process to one node.
+///
+/// Each request is sent exactly once: a harness that silently repeated writes would find its own bugs.
 public actor NodeConnection {
     public nonisolated let endpoint: Endpoint
     private let eventLoop: any EventLoop

@@ -1,11 +1,11 @@
-/// What one client does to one thing through one store, from its first memory to its last change.
-///
-/// It covers every kind of change that stores tell each other. It stops after a change of unknown outcome, which may
-/// still be under way.
 import Client
 import HistoryCheckers
 import JSON
 
+/// What one client does to one thing through one store, from its first memory to its last change.
+///
+/// It covers every kind of change that stores tell each other. It stops after a change of unknown outcome, which may
+/// still be under way.
 struct MeshStory {
     /// Nothing more can be done to this thing.
     struct End: Error {}

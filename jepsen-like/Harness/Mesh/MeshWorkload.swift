@@ -1,12 +1,12 @@
+import Client
+import HistoryCheckers
+import JSON
+
 /// A cluster beside other stores: a single Mneme node and two of v0.6.3, all of which tell each other what changed.
 ///
 /// Every second client uses registers of the cluster, which stay linearizable whatever the others do. The rest changes
 /// memories, links, requests, standards and names through all four stores. The stores get a limited time to converge,
 /// and none is judged before it has had that time.
-import Client
-import HistoryCheckers
-import JSON
-
 public struct MeshWorkload: Workload {
     public let name = "mesh"
     public let summary = "a cluster, a single node and two of v0.6.3 tell each other every kind of change"

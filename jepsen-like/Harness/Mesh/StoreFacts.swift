@@ -1,11 +1,11 @@
-/// What a store holds, as the facts that the judge of a mesh compares.
-///
-/// Both kinds of store yield the same text for a fact. Every row of the mesh's namespaces is included, because a row
-/// that nobody made is a finding.
 import Client
 import HistoryCheckers
 import JSON
 
+/// What a store holds, as the facts that the judge of a mesh compares.
+///
+/// Both kinds of store yield the same text for a fact. Every row of the mesh's namespaces is included, because a row
+/// that nobody made is a finding.
 struct StoreFacts {
     /// How a live memory reads: the end of its title, its content and its tags.
     static func text(name: String, content: String, tags: [String]) -> String {

@@ -1,8 +1,3 @@
-/// Four stores that federate: the cluster under test, a single Mneme node, and two nodes of v0.6.3.
-///
-/// Each knows the three others by ports of the proxy between stores. A node of v0.6.3 wants every store to have a
-/// write, so that its answer says whether a change was heard everywhere: what was not, it never tells again. This code
-/// starts and stops only the processes beside the cluster, never the cluster's own nodes.
 import Client
 import ClusterTools
 import Foundation
@@ -10,6 +5,11 @@ import HistoryCheckers
 import JSON
 import Posix
 
+/// Four stores that federate: the cluster under test, a single Mneme node, and two nodes of v0.6.3.
+///
+/// Each knows the three others by ports of the proxy between stores. A node of v0.6.3 wants every store to have a
+/// write, so that its answer says whether a change was heard everywhere: what was not, it never tells again. This code
+/// starts and stops only the processes beside the cluster, never the cluster's own nodes.
 public final class StoreMesh: Sendable {
     /// By place; the judge knows them by these names.
     static let names = [MeshJudge.cluster, MeshJudge.single] + MeshJudge.formerStores

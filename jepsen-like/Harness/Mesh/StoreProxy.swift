@@ -1,7 +1,8 @@
-/// Stands between stores that tell each other what changed, and does to their requests what it is told to.
-///
-/// Every store knows every other by a port of its own here, so each direction of each pair has a rule of its own. The
-/// proxy runs on one event loop. It leaves client traffic alone and does not inspect what it passes on.
+// Stands between stores that tell each other what changed, and does to their requests what it is told to.
+//
+// Every store knows every other by a port of its own here, so each direction of each pair has a rule of its own. The
+// proxy runs on one event loop. It leaves client traffic alone and does not inspect what it passes on.
+
 import Client
 import Foundation
 import NIOCore

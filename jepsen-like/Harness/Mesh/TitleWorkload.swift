@@ -1,9 +1,9 @@
-/// Clients reuse a few titles across a cluster, a single Mneme node and two v0.6.3 nodes, and no acknowledged memory may
-/// be lost (`TitleStory`, `TitleJudge`).
 import Client
 import HistoryCheckers
 import JSON
 
+/// Clients reuse a few titles across a cluster, a single Mneme node and two v0.6.3 nodes, and no acknowledged memory may
+/// be lost (`TitleStory`, `TitleJudge`).
 public struct TitleWorkload: Workload {
     public static let plain = TitleWorkload(name: "titles", delayMilliseconds: 0)
     public static let delayed = TitleWorkload(name: "titles-delayed", delayMilliseconds: 50)

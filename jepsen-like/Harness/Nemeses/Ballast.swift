@@ -1,9 +1,9 @@
-/// Writes of the harness's own, where a fault needs a log that grows faster than clients make it.
-///
-/// They put incompressible content into a few registers that no client uses, and stop when nobody waits for them.
 import Client
 import JSON
 
+/// Writes of the harness's own, where a fault needs a log that grows faster than clients make it.
+///
+/// They put incompressible content into a few registers that no client uses, and stop when nobody waits for them.
 enum Ballast {
     /// A register takes 64 KiB.
     static let bytesMax = 60_000

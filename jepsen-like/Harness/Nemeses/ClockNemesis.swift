@@ -1,10 +1,10 @@
+import JSON
+import ShimState
+
 /// Wall clocks that jump, drift and go back, once or many times a second; some by hours to years.
 ///
 /// Only the time of day is changed: leases and elections use a clock that cannot be set on a real machine either. The
 /// evidence is that the node read the wrong time.
-import JSON
-import ShimState
-
 public struct ClockNemesis: Nemesis {
     public let name: String
     public let summary: String

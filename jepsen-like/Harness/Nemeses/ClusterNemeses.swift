@@ -1,6 +1,7 @@
-/// What operators do while the cluster runs: leadership handed over, members replaced.
-///
-/// Both go through the public API. A node that the cluster removed must not stay under its old number.
+// What operators do while the cluster runs: leadership handed over, members replaced.
+//
+// Both go through the public API. A node that the cluster removed must not stay under its old number.
+
 import Client
 import JSON
 

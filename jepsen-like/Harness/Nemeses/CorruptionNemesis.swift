@@ -1,10 +1,10 @@
+import Foundation
+import JSON
+
 /// Disks that change what they keep: turned bits, cut files, on a minority of nodes.
 ///
 /// A node with damage must either be right or refuse to start; then it is rebuilt from the others, as an operator
 /// would do it. A second node is damaged only after the first has recovered.
-import Foundation
-import JSON
-
 public struct CorruptionNemesis: Nemesis {
     public let name = "corruption"
     public let summary = "bits are turned, or a file is cut short, on the disk of one node"

@@ -1,12 +1,12 @@
-/// Another program takes all or nearly all that is free on the disks of some nodes, and gives it back later.
-///
-/// Unlike with `disk-full`, no node may end, and none is restarted afterwards: each has to say that it lacks room, and
-/// take writes again by itself. The evidence is that they said so.
 import Client
 import Foundation
 import JSON
 import ShimState
 
+/// Another program takes all or nearly all that is free on the disks of some nodes, and gives it back later.
+///
+/// Unlike with `disk-full`, no node may end, and none is restarted afterwards: each has to say that it lacks room, and
+/// take writes again by itself. The evidence is that they said so.
 public struct CrowdedDiskNemesis: Nemesis {
     static let kind = "crowded-disk"
     public let name = Self.kind

@@ -1,3 +1,6 @@
+import JSON
+import ShimState
+
 /// Power is cut for everybody in the middle of an election in which no disk keeps anything.
 ///
 /// A vote counts only when it is durable: a node that forgets one gives a second in the same term, and then there may
@@ -11,9 +14,6 @@
 ///     which term.
 ///
 /// No disk may be left hanging afterwards.
-import JSON
-import ShimState
-
 public struct CutElectionNemesis: Nemesis {
     public let name = "cut-election"
     public let summary = "an election while no disk keeps anything, and a power cut for all nodes in the middle of it"

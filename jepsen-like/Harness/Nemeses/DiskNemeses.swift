@@ -1,11 +1,11 @@
+import JSON
+import ShimState
+
 /// Disks that are full, fail to sync, or hang.
 ///
 /// A node may end itself when its disk fails: that is what it promises. It is started again when the disk is well. The
 /// disk shim injects the faults, and its counters are the evidence. A majority of disks must stay healthy, since data
 /// that nobody stored cannot be recovered.
-import JSON
-import ShimState
-
 extension Nemesis {
     /// - Parameters:
     ///   - places: the nodes whose disks get these faults.

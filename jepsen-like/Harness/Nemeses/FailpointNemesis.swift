@@ -1,9 +1,9 @@
+import JSON
+
 /// A node dies at a named point of its own code, which no signal from outside would hit.
 ///
 /// Only test builds have these points. The evidence is the node's last message. No node may be left running with a
 /// point still armed.
-import JSON
-
 public struct FailpointNemesis: Nemesis {
     public let name: String
     public let summary: String

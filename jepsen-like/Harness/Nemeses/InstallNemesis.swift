@@ -1,9 +1,9 @@
-/// A follower that was away for too long gets a whole snapshot, and its power goes in that very moment.
-///
-/// The evidence is that its applied index jumped over entries that no log held any more.
 import Client
 import JSON
 
+/// A follower that was away for too long gets a whole snapshot, and its power goes in that very moment.
+///
+/// The evidence is that its applied index jumped over entries that no log held any more.
 public struct InstallNemesis: Nemesis {
     enum Fate: String {
         case power

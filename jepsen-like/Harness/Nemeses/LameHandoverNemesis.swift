@@ -1,3 +1,5 @@
+import JSON
+
 /// A leader dies while everybody hears everything late, so that its successor does not know yet what was decided last.
 ///
 ///  1. A follower learns that a write is committed a message after the client did; here that takes a quarter of a
@@ -6,8 +8,6 @@
 ///  3. Until something of its own term is committed it must not answer a read, and that takes it two messages again.
 ///
 /// The evidence is a new process, and the messages that the proxy delayed.
-import JSON
-
 public struct LameHandoverNemesis: Nemesis {
     public let name = "lame-handover"
     public let summary = "every link is slow, and the leader is killed"

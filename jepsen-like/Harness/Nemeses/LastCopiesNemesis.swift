@@ -1,14 +1,15 @@
-/// Every majority has to know what was acknowledged, also the one that has only a single node from the time of the
-/// acknowledgement, and that one was not well.
-///
-/// Of 2f + 1 nodes:
-///  1. f are cut off and fall behind. The other f + 1, the leader among them, go on and acknowledge: each of them is
-///     needed.
-///  2. One of these, the last witness, has a bad disk for a while. Then its power is cut.
-///  3. At the same moment the rest of those who know is cut off, and the f that fell behind are heard again.
-///  4. The witness comes back. With them it is a majority: it has to know everything, or must not lead.
-///
-/// No disk but that of the witness may be harmed.
+// Every majority has to know what was acknowledged, also the one that has only a single node from the time of the
+// acknowledgement, and that one was not well.
+//
+// Of 2f + 1 nodes:
+//  1. f are cut off and fall behind. The other f + 1, the leader among them, go on and acknowledge: each of them is
+//     needed.
+//  2. One of these, the last witness, has a bad disk for a while. Then its power is cut.
+//  3. At the same moment the rest of those who know is cut off, and the f that fell behind are heard again.
+//  4. The witness comes back. With them it is a majority: it has to know everything, or must not lead.
+//
+// No disk but that of the witness may be harmed.
+
 import Client
 import JSON
 import ShimState

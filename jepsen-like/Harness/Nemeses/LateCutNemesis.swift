@@ -3,7 +3,6 @@
 /// Its last answers arrive when the others are already about to elect another. Whoever counts a lease from the answer,
 /// and not from the question, still believes to lead alone when that has happened. The evidence is what the proxy
 /// delayed and held back.
-
 public struct LateCutNemesis: Nemesis {
     public let name = "late-cut"
     public let summary = "answers reach the leader late, and then it is cut off"

@@ -1,12 +1,12 @@
+import Foundation
+import JSON
+
 /// A bit that turns in the newest part of a log, with records behind it.
 ///
 /// There it can only be damage: a record is written when the one before is durable. A node that takes it for the end of
 /// an interrupted write forgets what follows, which it may have acknowledged. The place is found by the fixed part of
 /// the disk format (docs/disk-format.md). The last records are spared, because there a node may rightly take damage for
 /// an interrupted write.
-import Foundation
-import JSON
-
 enum LogDamage {
     struct Record: Hashable {
         var offset: Int

@@ -1,8 +1,8 @@
+import JSON
+
 /// The promise that a node which hears nobody keeps its term, so that it disturbs nobody when it is back.
 ///
 /// A node is not blamed for what it heard before the cut, or for an election that had already begun.
-import JSON
-
 enum LoneTerm {
     /// By then what was under way has come to nothing, also on a machine that is busy.
     private static let settling = Duration.milliseconds(1_500)

@@ -1,10 +1,10 @@
+import Client
+import JSON
+
 /// Faults between stores that federate, and of those beside the cluster.
 ///
 /// The cluster's own nodes are left to the other faults, except that a store may be cut off just as the cluster changes
 /// its leader. The evidence is what the proxy between stores held back, or a new process id.
-import Client
-import JSON
-
 extension Nemesis {
     func needsMesh(_ bed: TestBed) -> String? {
         bed.mesh == nil ? "needs stores beside the cluster, which only the workloads 'mesh' and 'titles' have" : nil

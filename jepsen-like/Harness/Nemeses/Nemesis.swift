@@ -1,7 +1,8 @@
-/// Something that is done to a cluster to see whether it keeps its promises.
-///
-/// A fault says what it needs, does its harm, undoes it, and shows evidence that it happened. Without evidence it does
-/// not count.
+// Something that is done to a cluster to see whether it keeps its promises.
+//
+// A fault says what it needs, does its harm, undoes it, and shows evidence that it happened. Without evidence it does
+// not count.
+
 import JSON
 
 /// Harm that was done and waits to be undone.

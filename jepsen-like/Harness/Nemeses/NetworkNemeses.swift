@@ -1,6 +1,7 @@
-/// Faults between nodes: links cut in every shape, and links that are merely bad.
-///
-/// The evidence is what the proxy or the packet filter kept from arriving.
+// Faults between nodes: links cut in every shape, and links that are merely bad.
+//
+// The evidence is what the proxy or the packet filter kept from arriving.
+
 import JSON
 
 /// Which links a partition cuts.

@@ -1,10 +1,10 @@
+import JSON
+import ShimState
+
 /// Power cuts: a node is killed, and everything it had written without syncing is taken away.
 ///
 /// The node restarts after that roll-back. `kill -9` alone proves nothing about disks, because unsynced writes survive
 /// it.
-import JSON
-import ShimState
-
 public struct PowerLossNemesis: Nemesis {
     public let name = "power"
     public let summary = "power is cut: one node, some, or all lose what they had not synced"

@@ -1,11 +1,11 @@
-/// What an operator does with a node whose disk was damaged.
-///
-/// It waits for a node that copes by itself, and runs `mneme recover` for one that gives up. A running node is never
-/// rebuilt.
 import Client
 import ClusterTools
 import JSON
 
+/// What an operator does with a node whose disk was damaged.
+///
+/// It waits for a node that copes by itself, and runs `mneme recover` for one that gives up. A running node is never
+/// rebuilt.
 extension MnemeDatabase {
     private static let repairLimit = Duration.seconds(40)
 

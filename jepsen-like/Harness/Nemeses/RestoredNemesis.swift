@@ -1,3 +1,6 @@
+import Foundation
+import JSON
+
 /// An operator's mistake: the directory of a node is put back from an older copy of itself, and the node started.
 ///
 /// The others have met it since, so it has to end by itself and say what to do; then it is rebuilt from them. In every
@@ -6,9 +9,6 @@
 ///  2. Those f others end, the node is put back, and the f that fell behind are heard again.
 ///
 /// A second node is put back only after the first has recovered.
-import Foundation
-import JSON
-
 public struct RestoredNemesis: Nemesis {
     public let name = "restored"
     public let summary = "the directory of one node is put back from an older copy, perhaps while others are down"

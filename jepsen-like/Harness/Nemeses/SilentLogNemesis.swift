@@ -1,9 +1,9 @@
-/// A node runs with its output on a full pipe that nobody reads.
-///
-/// It has to catch up, serve and end in order like any other. The evidence is that the pipe was full to the end.
 import ClusterTools
 import JSON
 
+/// A node runs with its output on a full pipe that nobody reads.
+///
+/// It has to catch up, serve and end in order like any other. The evidence is that the pipe was full to the end.
 public struct SilentLogNemesis: Nemesis {
     public let name = "silent-log"
     public let summary = "nobody reads what a node logs; it has to work and to stop all the same"

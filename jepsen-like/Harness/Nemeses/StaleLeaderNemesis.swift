@@ -1,13 +1,14 @@
-/// A leader that believes in its office while the others have replaced it.
-///
-/// A leader steps down when no majority answered for an election timeout. Here the answers of a majority come later and
-/// later, and when the links are cut those of the last seconds are still on their way:
-///  1. The leader hears its followers more and more late, without a gap.
-///  2. Nothing of it reaches them any more. They elect another, which takes writes.
-///  3. For more than a second the old one still hears old answers. Whatever it says in that time has to be worth
-///     nothing.
-///
-/// No delayed message may outlive the fault.
+// A leader that believes in its office while the others have replaced it.
+//
+// A leader steps down when no majority answered for an election timeout. Here the answers of a majority come later and
+// later, and when the links are cut those of the last seconds are still on their way:
+//  1. The leader hears its followers more and more late, without a gap.
+//  2. Nothing of it reaches them any more. They elect another, which takes writes.
+//  3. For more than a second the old one still hears old answers. Whatever it says in that time has to be worth
+//     nothing.
+//
+// No delayed message may outlive the fault.
+
 import JSON
 
 /// Who is where when a leader is replaced behind its back.

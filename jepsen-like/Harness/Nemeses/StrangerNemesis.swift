@@ -1,13 +1,13 @@
-/// Another cluster of the same name starts on the port of a stopped node, and with its id.
-///
-/// The stranger also adds a running node as a member, under so high an id that it counts all ids of the cluster as
-/// removed. So each side dials the other. Neither may end; the evidence is the stranger's refusals.
 import Client
 import ClusterTools
 import Foundation
 import JSON
 import Posix
 
+/// Another cluster of the same name starts on the port of a stopped node, and with its id.
+///
+/// The stranger also adds a running node as a member, under so high an id that it counts all ids of the cluster as
+/// removed. So each side dials the other. Neither may end; the evidence is the stranger's refusals.
 public struct StrangerNemesis: Nemesis {
     public let name = "stranger"
     public let summary = "another cluster of the same name takes the port of a stopped node and dials a running one"

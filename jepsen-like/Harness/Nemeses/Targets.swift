@@ -1,7 +1,6 @@
 /// Chooses the nodes that a fault hits.
 ///
 /// Leaders are hit more often than others, because that is where things go wrong.
-
 enum Targets {
     /// Nodes that run and are not stopped.
     static func running(_ bed: TestBed) -> [Int] {

@@ -1,8 +1,8 @@
-/// What a run with TLS adds to a cluster: certificates, and a port of the proxy for each direction of each pair.
 import Client
 import ClusterTools
 import Posix
 
+/// What a run with TLS adds to a cluster: certificates, and a port of the proxy for each direction of each pair.
 struct ClusterTLS: Sendable {
     /// From 1970 to beyond 2500, because faults set the nodes' clocks years off.
     private static let validity: ClosedRange<Int64> = 0...17_000_000_000

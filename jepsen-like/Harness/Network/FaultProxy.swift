@@ -1,14 +1,14 @@
+import Client
+import Foundation
+import NIOCore
+import NIOPosix
+
 /// Stands between the nodes of a cluster and does to their messages what it is told to, for each direction of each
 /// pair.
 ///
 /// Every node is known to the others by an address of this proxy. Who dialled is read from the first bytes of a
 /// connection, or known by its port where each pair has one. The proxy runs on one event loop and leaves client
 /// traffic alone.
-import Client
-import Foundation
-import NIOCore
-import NIOPosix
-
 public final class FaultProxy: Sendable {
     private let group: MultiThreadedEventLoopGroup
     private let core: NIOLoopBoundBox<ProxyCore>

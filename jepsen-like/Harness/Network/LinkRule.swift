@@ -1,7 +1,6 @@
 /// What becomes of the messages from one node to another, and what did.
 ///
 /// A rule of the fault proxy applies to one direction of a pair.
-
 public struct LinkRule: Hashable, Sendable {
     public enum Cut: String, Sendable {
         case open

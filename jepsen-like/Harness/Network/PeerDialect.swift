@@ -1,8 +1,8 @@
+import NIOCore
+
 /// How the connections between the nodes of one database look from outside: who dials whom, and where a message ends.
 ///
 /// The first bytes of a connection must be enough to identify the pair.
-import NIOCore
-
 public enum PeerDialect: Sendable {
     /// Frames of length, checksum and body; the first body says where the dialler is reached (docs/wire-format.md),
     /// which is a port of the proxy. The map leads from ports to places. Ids would not do: a node that was replaced

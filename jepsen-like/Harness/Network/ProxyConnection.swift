@@ -1,10 +1,10 @@
-/// One connection through the proxy: from a node that dialled to the node it wants.
-///
-/// When one side closes, so does the other, unless a rule wants the connection half-open.
 import Client
 import NIOCore
 import NIOPosix
 
+/// One connection through the proxy: from a node that dialled to the node it wants.
+///
+/// When one side closes, so does the other, unless a rule wants the connection half-open.
 final class ProxyConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer

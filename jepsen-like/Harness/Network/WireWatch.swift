@@ -1,9 +1,9 @@
+import NIOCore
+
 /// Reads along on the wire and checks what no client can see: one leader for each term, and terms that never go back.
 ///
 /// Only the fixed first bytes of a message are decoded (docs/wire-format.md), so that the proxy works with builds that
 /// it does not know.
-import NIOCore
-
 struct WireWatch {
     /// What one connection has shown so far. Its dialler is one process, which sends in order.
     struct Connection {

@@ -1,6 +1,6 @@
-/// A named pipe that is full and that nobody reads, as behind a log collector that hangs.
 import Foundation
 
+/// A named pipe that is full and that nobody reads, as behind a log collector that hangs.
 public final class FullPipe: Sendable {
     public let path: String
     private let descriptor: Int32

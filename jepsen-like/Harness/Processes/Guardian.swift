@@ -1,11 +1,11 @@
+import Foundation
+import Synchronization
+
 /// Cleans up behind a harness that cannot do it any more because it was killed itself.
 ///
 /// A shell waits for the end of this process, which closes a pipe, and then ends every process group and removes
 /// every network namespace and directory that is still written down. In an orderly end there is nothing left for it.
 /// The shell's list must name only what this run created.
-import Foundation
-import Synchronization
-
 public final class Guardian: Sendable {
     private struct State {
         /// Process groups by the name of their node: the last one of each, so that no number stays that others may get.

@@ -1,10 +1,10 @@
-/// The preload libraries that stand between a node and the system, and their state for each node.
-///
-/// Do not use them for programs without a dynamic C library, which would run on as if nothing were wrong.
 import Foundation
 import PowerLoss
 import ShimState
 
+/// The preload libraries that stand between a node and the system, and their state for each node.
+///
+/// Do not use them for programs without a dynamic C library, which would run on as if nothing were wrong.
 public struct Shims: Sendable {
     private let diskLibrary: String
     private let clockLibrary: String

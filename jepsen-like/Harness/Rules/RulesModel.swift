@@ -1,7 +1,6 @@
 /// The rules of docs/rules.md as a program: who sees, who may, how long a memory lives, and what goes with what.
 ///
 /// It shares no code with the product. Each request changes the model and returns the status that a node has to answer.
-
 struct RulesModel {
     struct Asker {
         var name: String

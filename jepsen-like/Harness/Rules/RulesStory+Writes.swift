@@ -1,6 +1,6 @@
-/// The writes of a story: each is drawn, sent, and told to the model.
 import JSON
 
+/// The writes of a story: each is drawn, sent, and told to the model.
 extension RulesStory {
     private static let longAgo: JSONValue = "2001-01-01T00:00:00Z"
     private static let words = ["red", "ripe", "round"]

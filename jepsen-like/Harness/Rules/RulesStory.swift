@@ -1,10 +1,10 @@
+import Client
+import JSON
+
 /// Random requests of three agents in namespaces of their own, each held against `RulesModel`.
 ///
 /// Nothing but the story changes these namespaces, so many stories can run on one cluster at a time. The writes are in
 /// `RulesStory+Writes`; here are the reads, and the comparison of all memories that follows each write.
-import Client
-import JSON
-
 public struct RulesStory {
     public typealias Reply = (status: Int, body: JSONValue)
     /// Returns nil when nobody can tell what became of the request.

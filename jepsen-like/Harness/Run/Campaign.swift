@@ -1,11 +1,11 @@
-/// Many runs, one after the other, and what they came to together.
-///
-/// Only one cluster runs at a time, because two would distort each other's measurements.
 import Foundation
 import HistoryCheckers
 import JSON
 import Report
 
+/// Many runs, one after the other, and what they came to together.
+///
+/// Only one cluster runs at a time, because two would distort each other's measurements.
 public struct Campaign: Sendable {
     public struct Cell: Sendable {
         public var workload: String

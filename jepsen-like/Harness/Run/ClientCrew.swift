@@ -1,10 +1,10 @@
+import HistoryCheckers
+
 /// All clients of a run: they come at random moments, at the rate that was asked for, and each does one thing at a
 /// time.
 ///
 /// Two in ten go from node to node; the others stay with one. They do not make up for lost time, or a cluster that was
 /// down would be hit by everything at once.
-import HistoryCheckers
-
 struct ClientCrew: Sendable {
     let bed: TestBed
     let workload: any Workload

@@ -1,9 +1,8 @@
+import Foundation
+
 /// Seeded random numbers (SplitMix64, Steele et al. 2014).
 ///
 /// Every part of a run has its own stream, so that an extra draw in one shifts none of the others.
-
-import Foundation
-
 public struct Dice: RandomNumberGenerator, Sendable {
     private var state: UInt64
 

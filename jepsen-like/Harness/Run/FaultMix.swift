@@ -2,7 +2,6 @@
 ///
 /// Each mix is a column of the matrix and must fit into half a minute. Every kind of fault is in a mix, except those
 /// that are special cases of another or need a test build.
-
 public struct FaultMix: Sendable {
     public var name: String
     public var faults: [String]

@@ -1,8 +1,8 @@
-/// Why a run could not go on: the harness itself failed, or the cluster did not do what the next step needs.
 import Client
 import ClusterTools
 import Posix
 
+/// Why a run could not go on: the harness itself failed, or the cluster did not do what the next step needs.
 public struct HarnessError: Error, Sendable, CustomStringConvertible {
     public var description: String
     /// The database is at fault: a node that did not come back, a cluster that did not find together.

@@ -1,9 +1,9 @@
-/// What the nodes wrote and how they ended: crashes and broken assertions that no client saw.
-///
-/// A node that ended by itself fails the run, unless a fault explains it.
 import Foundation
 import HistoryCheckers
 
+/// What the nodes wrote and how they ended: crashes and broken assertions that no client saw.
+///
+/// A node that ended by itself fails the run, unless a fault explains it.
 enum NodeLogs {
     private static let words = [
         "Fatal error", "Program crashed", "invariant ", "Precondition failed", "Assertion failed", "Index out of range",

@@ -1,12 +1,12 @@
-/// Writes down what happens, in the order in which it happens, in memory and in a file.
-///
-/// An event is stamped, by the run's single clock, at the moment it takes its place in the order. The file is written
-/// at least every 100 ms, so that an interrupted run leaves what it saw.
 import Foundation
 import HistoryCheckers
 import JSON
 import Synchronization
 
+/// Writes down what happens, in the order in which it happens, in memory and in a file.
+///
+/// An event is stamped, by the run's single clock, at the moment it takes its place in the order. The file is written
+/// at least every 100 ms, so that an interrupted run leaves what it saw.
 public final class Recorder: Sendable {
     private static let flushIntervalNanoseconds: Int64 = 100_000_000
 

@@ -1,8 +1,8 @@
+import Foundation
+
 /// Creates and removes the directories of a run.
 ///
 /// Nothing outside the given directory may be removed.
-import Foundation
-
 enum RunDirectory {
     static func make(_ path: String) throws(HarnessError) {
         do {

@@ -1,8 +1,8 @@
+import JSON
+
 /// The options of one run and their limits.
 ///
 /// They do not change during the run.
-import JSON
-
 public struct RunOptions: Sendable {
     public enum System: String, Sendable, CaseIterable { case mneme, etcd }
 

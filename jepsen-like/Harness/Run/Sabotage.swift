@@ -1,7 +1,6 @@
 /// Ways in which a harness can be wrong without anybody noticing, built in on purpose.
 ///
 /// Each is off by default and must make a run fail or be inconclusive; `mneme-jepsen sabotage` checks that.
-
 public enum Sabotage: String, Sendable, CaseIterable {
     /// Partitions cut nothing.
     case idlePartitions = "H1"

@@ -1,13 +1,13 @@
-/// Puts the nodes of a run on disks that hold 2.5 times their data, and judges how they fared there.
-///
-/// The data is a stock of registers, written before the first fault, plus what the workload adds. The disks grow with
-/// the database, so that the ratio stays the same however long the run is.
 import Client
 import Foundation
 import HistoryCheckers
 import JSON
 import ShimState
 
+/// Puts the nodes of a run on disks that hold 2.5 times their data, and judges how they fared there.
+///
+/// The data is a stock of registers, written before the first fault, plus what the workload adds. The disks grow with
+/// the database, so that the ratio stays the same however long the run is.
 struct SmallDisks: Sendable {
     private static let valueBytes = 60_000
     private static let writerCount = 4

@@ -1,7 +1,6 @@
 /// A run that goes on until so many faults are proven, and not for a time.
 ///
 /// The run must end even if nothing can be proven, but it does not pass with fewer faults than its goal.
-
 public struct StrikeGoal: Hashable, Sendable {
     /// A fault may come at a moment at which it does no harm. Where every second one does none, something is wrong.
     private static let strikesForEach = 2

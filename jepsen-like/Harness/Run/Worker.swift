@@ -1,11 +1,11 @@
-/// One client: one operation at a time, each noted before it is sent and after it is answered.
-///
-/// After an operation of unknown outcome the client takes a new process number, because that operation may still be
-/// under way. It never retries by itself.
 import Client
 import HistoryCheckers
 import JSON
 
+/// One client: one operation at a time, each noted before it is sent and after it is answered.
+///
+/// After an operation of unknown outcome the client takes a new process number, because that operation may still be
+/// under way. It never retries by itself.
 public struct Worker: Sendable {
     public let bed: TestBed
     public let number: Int

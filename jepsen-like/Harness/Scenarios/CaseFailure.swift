@@ -2,7 +2,6 @@
 ///
 /// Either a promise was broken or the situation did not come about. The latter is no pass: what was not provoked was
 /// not tested.
-
 public enum CaseFailure: Error, Hashable, Sendable, CustomStringConvertible {
     /// The cluster did what it must not do.
     case broken(String)

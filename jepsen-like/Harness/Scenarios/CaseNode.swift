@@ -1,11 +1,11 @@
-/// A client beside one node.
-///
-/// Each request is recorded in the history and has its own connection, so that two can be under way at once. A write is
-/// repeated only on request.
 import Client
 import HistoryCheckers
 import JSON
 
+/// A client beside one node.
+///
+/// Each request is recorded in the history and has its own connection, so that two can be under way at once. A write is
+/// repeated only on request.
 struct CaseNode: Sendable {
     /// Longer than any node takes to say that it cannot.
     private static let answerLimit = Duration.seconds(15)

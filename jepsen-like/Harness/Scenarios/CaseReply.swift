@@ -1,9 +1,9 @@
-/// What one request of a case came to.
-///
-/// A missing answer does not count as a refusal.
 import Client
 import JSON
 
+/// What one request of a case came to.
+///
+/// A missing answer does not count as a refusal.
 struct CaseReply: Sendable {
     /// Method, path and node, for messages.
     let question: String

@@ -1,7 +1,6 @@
 /// What the cases do to messages between nodes.
 ///
 /// The fault proxy does the work. Each link has a direction.
-
 extension CaseStage {
     /// Nothing passes between the two sides any more, in either direction.
     func cut(_ left: [CaseNode], from right: [CaseNode]) async {

@@ -1,8 +1,8 @@
+import JSON
+
 /// What the cases demand.
 ///
 /// The checks ask every node, and report what was expected and what was seen.
-import JSON
-
 extension CaseStage {
     /// A promise about one answer.
     func expect(_ what: String, _ seen: JSONValue, is expected: JSONValue) throws(CaseFailure) {

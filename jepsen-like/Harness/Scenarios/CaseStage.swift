@@ -1,11 +1,11 @@
-/// The cluster that a case plays on, and what can be done to it.
-///
-/// It controls who leads, which nodes run and what their clocks show. A call returns only once it has taken effect.
 import Client
 import Foundation
 import JSON
 import ShimState
 
+/// The cluster that a case plays on, and what can be done to it.
+///
+/// It controls who leads, which nodes run and what their clocks show. A call returns only once it has taken effect.
 struct CaseStage: Sendable {
     private static let patience = Duration.seconds(20)
     /// For what a cluster has to come to: far longer than a slow machine needs.

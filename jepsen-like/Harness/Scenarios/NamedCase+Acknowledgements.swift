@@ -1,6 +1,6 @@
-/// S13, S14 and S14b: acknowledgements of what only one node has, or no disk.
 import JSON
 
+/// S13, S14 and S14b: acknowledgements of what only one node has, or no disk.
 extension NamedCase {
     static let acknowledgements = [
         NamedCase(

@@ -1,6 +1,6 @@
-/// S15 to S19: nodes that were away and come back to something incomplete.
 import JSON
 
+/// S15 to S19: nodes that were away and come back to something incomplete.
 extension NamedCase {
     static let catchingUp = [
         NamedCase(

@@ -1,6 +1,6 @@
-/// S8 to S12: deletions that are missed, overtaken, forgotten or undone.
 import JSON
 
+/// S8 to S12: deletions that are missed, overtaken, forgotten or undone.
 extension NamedCase {
     static let deletes = [
         NamedCase(

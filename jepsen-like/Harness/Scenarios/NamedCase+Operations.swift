@@ -1,6 +1,6 @@
-/// S20 and S21: operations that stay on the node where they were asked for.
 import JSON
 
+/// S20 and S21: operations that stay on the node where they were asked for.
 extension NamedCase {
     static let operations = [
         NamedCase(

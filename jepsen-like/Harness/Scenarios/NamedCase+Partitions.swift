@@ -1,7 +1,7 @@
-/// S22 to S24: what is read and written while nodes cannot reach each other.
 import Client
 import JSON
 
+/// S22 to S24: what is read and written while nodes cannot reach each other.
 extension NamedCase {
     static let partitions = [
         NamedCase(

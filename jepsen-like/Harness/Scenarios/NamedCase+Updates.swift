@@ -1,6 +1,6 @@
-/// S1 to S7: acknowledged writes that get lost, or differ from node to node.
 import JSON
 
+/// S1 to S7: acknowledged writes that get lost, or differ from node to node.
 extension NamedCase {
     static let updates = [
         NamedCase(

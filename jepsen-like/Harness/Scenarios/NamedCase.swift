@@ -2,7 +2,6 @@
 ///
 /// S1 to S24 are the faults of ai-memory v0.6.3 when several nodes share their memories. Each case brings about the
 /// same situation here and demands what a log in one order promises.
-
 public struct NamedCase: Sendable {
     /// S1 to S24 and S14b, or D1 to D6 for a damaged disk.
     public let number: String

@@ -1,12 +1,12 @@
+import Client
+import HistoryCheckers
+import JSON
+
 /// Actions that were approved late, when something had changed: the time, the memory, its namespace, the number of
 /// votes.
 ///
 /// There are four stories, each played by one client on its own data. None waits for a memory to expire: the lifetime
 /// is read from the memory, whatever the clocks say.
-import Client
-import HistoryCheckers
-import JSON
-
 public struct ApprovalsWorkload: Workload {
     public let name = "approvals"
     public let summary = "actions are approved late; they do what was asked for, by the rules of that moment"

@@ -1,11 +1,11 @@
-/// Exports while the cluster is in trouble: each is one state of the store, and can be brought back.
-///
-/// An export is judged as a read of the whole set. At the end the last one is taken in by a node that knows nothing,
-/// and has to be what was exported. That extra node is always stopped afterwards.
 import Client
 import HistoryCheckers
 import JSON
 
+/// Exports while the cluster is in trouble: each is one state of the store, and can be brought back.
+///
+/// An export is judged as a read of the whole set. At the end the last one is taken in by a node that knows nothing,
+/// and has to be what was exported. That extra node is always stopped afterwards.
 public struct BackupWorkload: Workload {
     public let name = "backup"
     public let summary = "the store is exported under load, and the last export restored into an empty node"

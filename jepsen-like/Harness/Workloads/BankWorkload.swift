@@ -1,12 +1,12 @@
+import Client
+import HistoryCheckers
+import JSON
+
 /// Money between accounts that are kept in one memory: the sum never changes, and a transfer happens once.
 ///
 /// A transfer reads the memory, and writes it back under `If-Match` with one idempotency key until it knows how that
 /// ended. Now and then one is sent again long after its end was known, through any node, and has to get the same
 /// answer. A transfer begins only if the balances that it read allow it.
-import Client
-import HistoryCheckers
-import JSON
-
 public struct BankWorkload: Workload {
     public let name = "bank"
     public let summary = "money is moved between accounts; the total must stay and each transfer count once"

@@ -1,10 +1,10 @@
-/// Memories with a short life: there until their time is over, and gone on every node afterwards.
-///
-/// Lifetimes are a few seconds, so the clocks must be right. Use other workloads with clock faults.
 import Client
 import HistoryCheckers
 import JSON
 
+/// Memories with a short life: there until their time is over, and gone on every node afterwards.
+///
+/// Lifetimes are a few seconds, so the clocks must be right. Use other workloads with clock faults.
 public struct ExpiryWorkload: Workload {
     public let name = "expiry"
     public let summary = "memories live for seconds; none may vanish early or be seen late"

@@ -1,10 +1,10 @@
-/// Memories that need the approval of two agents before they are stored.
-///
-/// An agent may vote twice, or after the decision, but only on something that was proposed.
 import Client
 import HistoryCheckers
 import JSON
 
+/// Memories that need the approval of two agents before they are stored.
+///
+/// An agent may vote twice, or after the decision, but only on something that was proposed.
 public struct GovernanceWorkload: Workload {
     public let name = "governance"
     public let summary = "agents propose, approve and reject; each proposal is decided once and carried out once"

@@ -1,10 +1,10 @@
+import Client
+import JSON
+
 /// A write that is sent again until its end is known, always under the same key.
 ///
 /// This is how clients of Mneme are told to behave, and what makes "exactly once" visible: whatever happens to
 /// answers, the change is there once. Retries go through other nodes. A changed request must never reuse a key.
-import Client
-import JSON
-
 extension Worker {
     private static let attemptsMax = 8
 

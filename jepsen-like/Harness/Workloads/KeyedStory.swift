@@ -1,5 +1,6 @@
-/// What the workloads about keys share. Keys stay optional in their runs, because the harness itself asks without one.
-/// A key that is sent is judged just as in a closed cluster.
+// What the workloads about keys share. Keys stay optional in their runs, because the harness itself asks without one.
+// A key that is sent is judged just as in a closed cluster.
+
 import Client
 import JSON
 

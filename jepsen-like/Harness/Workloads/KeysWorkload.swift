@@ -1,8 +1,8 @@
-/// A key is made, used and ended, and after each answer every node is asked at once, while some may not have heard yet.
 import Client
 import HistoryCheckers
 import JSON
 
+/// A key is made, used and ended, and after each answer every node is asked at once, while some may not have heard yet.
 public struct KeysWorkload: Workload {
     public let name = "keys"
     public let summary = "a key works on every node once it is made, and on none once it is revoked or rotated"

@@ -1,13 +1,13 @@
+import Client
+import HistoryCheckers
+import JSON
+
 /// Memories that were promised an hour or more. No run is that long, so none may vanish in one, whatever clocks say,
 /// and nobody who recalls a memory may take any of its life.
 ///
 /// Expired memories are collected every second. Some titles are imported again while the memory before is over, and
 /// waits to be collected: they have a new life. The workload tracks each memory's promised life and the latest expiry
 /// that anybody has seen. It never shortens a life on purpose once others know the memory.
-import Client
-import HistoryCheckers
-import JSON
-
 public struct LivesWorkload: Workload {
     public let name = "lives"
     public let summary = "memories live for an hour or more; no recall, import or wrong clock may take any of it"

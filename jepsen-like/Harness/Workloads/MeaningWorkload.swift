@@ -1,14 +1,14 @@
-/// Memories that are asked for by their meaning alone, on any node: whichever way a node came by its state, it has to
-/// know the vectors as well as the rows.
-///
-/// A vector may come a moment after its memory. So a memory has to be found from the first time on that anybody found
-/// it. Memories may be deleted but are never changed, because the new vector could be late again.
 import Client
 import ClusterTools
 import Drills
 import HistoryCheckers
 import JSON
 
+/// Memories that are asked for by their meaning alone, on any node: whichever way a node came by its state, it has to
+/// know the vectors as well as the rows.
+///
+/// A vector may come a moment after its memory. So a memory has to be found from the first time on that anybody found
+/// it. Memories may be deleted but are never changed, because the new vector could be late again.
 public struct MeaningWorkload: Workload {
     public let name = "meaning"
     public let summary = "memories are found by meaning alone through all nodes; needs --model"

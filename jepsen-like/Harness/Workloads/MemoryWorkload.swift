@@ -1,13 +1,13 @@
+import Client
+import HistoryCheckers
+import JSON
+
 /// Memories as agents use them: stored, changed, deleted, and found again by words and by meaning, at once and on any
 /// node.
 ///
 /// Every content has one word of its own, and a search asks for exactly that. Each has a crowded word too, which a
 /// third of all share; asked for within a namespace or a tag of one memory, it has to lead to that one, however many
 /// others have it. Each memory is also a register, so every write that is compared later must be conditional.
-import Client
-import HistoryCheckers
-import JSON
-
 public struct MemoryWorkload: Workload {
     public let name = "memories"
     public let summary = "memories are stored, changed, deleted and searched through all nodes"

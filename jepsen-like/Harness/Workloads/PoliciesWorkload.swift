@@ -1,11 +1,11 @@
-/// Two namespaces in which nothing is stored without approval, and agents who try every way in.
-///
-/// The memories that hold the policies were stored for three seconds. One is then left alone, the other is stored again
-/// and changed all the time. The policies stay, until somebody ends them. The workload never approves anything.
 import Client
 import HistoryCheckers
 import JSON
 
+/// Two namespaces in which nothing is stored without approval, and agents who try every way in.
+///
+/// The memories that hold the policies were stored for three seconds. One is then left alone, the other is stored again
+/// and changed all the time. The policies stay, until somebody ends them. The workload never approves anything.
 public struct PoliciesWorkload: Workload {
     public let name = "policies"
     public let summary = "a policy holds at every door, and ends only when somebody ends it"

@@ -1,8 +1,8 @@
-/// A tenant may write in one subtree and read one namespace more. Its neighbour's name begins like its own.
 import Client
 import HistoryCheckers
 import JSON
 
+/// A tenant may write in one subtree and read one namespace more. Its neighbour's name begins like its own.
 public struct RightsWorkload: Workload {
     public let name = "rights"
     public let summary = "a key reads and changes what it was given and nothing else, also when a memory is moved away"

@@ -1,10 +1,10 @@
-/// Random requests of all kinds, each through the next node, held against the model of the rules.
-///
-/// Each client tells one `RulesStory` after the other. A story ends early when no node says what became of a request.
 import Client
 import HistoryCheckers
 import JSON
 
+/// Random requests of all kinds, each through the next node, held against the model of the rules.
+///
+/// Each client tells one `RulesStory` after the other. A story ends early when no node says what became of a request.
 public struct RulesWorkload: Workload {
     public let name = "rules"
     public let summary = "random requests through all nodes agree with a model of who sees, who may and how long"

@@ -1,10 +1,10 @@
-/// An agent registers a public key, signs, forges, changes and revokes, each time through any node.
 import Client
 import HistoryCheckers
 import JSON
 import MnemeCrypto
 import TextFormats
 
+/// An agent registers a public key, signs, forges, changes and revokes, each time through any node.
 public struct SignaturesWorkload: Workload {
     public let name = "signatures"
     public let summary = "on every node a memory is attested exactly as long as it says what was signed"

@@ -1,10 +1,10 @@
-/// Stories that one client tells about things of its own, so that it knows what has to come of them.
-///
-/// A story stops after a step of unknown outcome.
 import Client
 import Foundation
 import JSON
 
+/// Stories that one client tells about things of its own, so that it knows what has to come of them.
+///
+/// A story stops after a step of unknown outcome.
 extension Worker {
     /// A write, sent until its end is known.
     /// - Parameters:

@@ -1,11 +1,11 @@
-/// Subscribers that are told of every memory stored, in the order of the log, whoever leads.
-///
-/// Mneme tells them by webhooks, at least once each. Two receivers subscribe before the first write. A repeat under the
-/// same delivery number does not count as a second event.
 import Client
 import HistoryCheckers
 import JSON
 
+/// Subscribers that are told of every memory stored, in the order of the log, whoever leads.
+///
+/// Mneme tells them by webhooks, at least once each. Two receivers subscribe before the first write. A repeat under the
+/// same delivery number does not count as a second event.
 public struct WatchWorkload: Workload {
     public let name = "watch"
     public let summary = "two subscribers are told of every stored memory: no gap, one order"

@@ -1,8 +1,8 @@
+import HistoryCheckers
+
 /// What clients do during a run, and who judges it.
 ///
 /// A workload keeps all its state in the database and on the test bed.
-import HistoryCheckers
-
 public protocol Workload: Sendable {
     var name: String { get }
     /// One sentence for people.

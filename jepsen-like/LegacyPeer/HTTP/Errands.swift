@@ -1,9 +1,9 @@
+import Synchronization
+
 /// Work that nobody waits for: answers under way, deliveries that outlive their request, the catch-up loop.
 ///
 /// Every task of a node runs here, so that a stopped node loses what a dying process would. No work starts after the
 /// stop.
-import Synchronization
-
 final class Errands: Sendable {
     private struct State {
         var running: [Int: Task<Void, Never>] = [:]

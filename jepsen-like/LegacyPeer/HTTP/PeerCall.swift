@@ -1,6 +1,7 @@
-/// One HTTP request of the node to somebody else, over a connection of its own.
-///
-/// The request has a deadline and is never repeated. The contents of its headers are not checked.
+// One HTTP request of the node to somebody else, over a connection of its own.
+//
+// The request has a deadline and is never repeated. The contents of its headers are not checked.
+
 import NIOCore
 import NIOHTTP1
 import NIOPosix

@@ -1,4 +1,5 @@
-/// An HTTP reply, and the bodies that many routes share.
+// An HTTP reply, and the bodies that many routes share.
+
 import JSON
 
 public struct PeerHeader: Hashable, Sendable {

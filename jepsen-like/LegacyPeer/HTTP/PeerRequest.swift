@@ -1,8 +1,8 @@
+import JSON
+
 /// One request to the node, and how its parts are read.
 ///
 /// This includes percent-decoding and the plain-text refusals of the original's web framework.
-import JSON
-
 struct PeerRequest: Sendable {
     static let bodyBytesMax = 2 * 1024 * 1024
 

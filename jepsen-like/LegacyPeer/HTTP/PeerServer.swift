@@ -1,4 +1,5 @@
-/// The listener: whole requests in, one reply each.
+// The listener: whole requests in, one reply each.
+
 import NIOCore
 import NIOHTTP1
 import NIOPosix

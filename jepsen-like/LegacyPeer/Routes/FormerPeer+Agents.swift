@@ -1,6 +1,7 @@
-/// Writes that end as ordinary memories: registrations and messages.
-///
-/// The routes are `POST /agents` and `POST /notify`. Their writes reach peers the same way as any other memory.
+// Writes that end as ordinary memories: registrations and messages.
+//
+// The routes are `POST /agents` and `POST /notify`. Their writes reach peers the same way as any other memory.
+
 import JSON
 
 #if canImport(Glibc)

@@ -1,8 +1,8 @@
+import JSON
+
 /// `POST /memories/bulk` stores many memories in one request.
 ///
 /// A failure of peers never changes its status from 200.
-import JSON
-
 extension FormerPeer {
     private static let rowsInFlightMax = 8
 

@@ -1,6 +1,7 @@
-/// The approval check before a governed write, and the routes under `/pending`.
-///
-/// Votes on other nodes are not counted, because v0.6.3 does not send them.
+// The approval check before a governed write, and the routes under `/pending`.
+//
+// Votes on other nodes are not counted, because v0.6.3 does not send them.
+
 import JSON
 
 /// A write that a namespace may have a say in.

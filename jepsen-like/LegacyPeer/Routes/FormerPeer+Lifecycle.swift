@@ -1,8 +1,8 @@
+import JSON
+
 /// Links, archive, restore and consolidation.
 ///
 /// As in v0.6.3, peers are not told when a link is removed.
-import JSON
-
 extension FormerPeer {
     // MARK: links
 

@@ -1,8 +1,8 @@
+import JSON
+
 /// Clients' reads and writes of single memories.
 ///
 /// A local write is never taken back because peers were silent.
-import JSON
-
 extension FormerPeer {
     func memories(_ request: PeerRequest, _ id: String?, _ verb: String?) async throws(Refusal) -> PeerReply {
         switch (request.method, id, verb) {

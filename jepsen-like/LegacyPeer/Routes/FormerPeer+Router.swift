@@ -1,8 +1,8 @@
+import JSON
+
 /// Leads a request to its handler.
 ///
 /// It also checks the API key and applies injected faults before the sync routes.
-import JSON
-
 extension FormerPeer {
     func answer(_ request: PeerRequest) async -> PeerResponse {
         guard request.path.hasPrefix("/api/v1/sync/") else { return .reply(await handled(request)) }

@@ -1,8 +1,8 @@
+import JSON
+
 /// The standards of namespaces, as clients set and read them.
 ///
 /// These routes, under `/namespaces`, deliberately do not check the caller's permission.
-import JSON
-
 extension FormerPeer {
     private struct StandardBody {
         var namespace: String?

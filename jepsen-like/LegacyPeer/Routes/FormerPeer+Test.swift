@@ -1,8 +1,8 @@
+import JSON
+
 /// What tests and the harness ask of a node in another process. No part of v0.6.3.
 ///
 /// The routes are under `/_test` and offer only what the functions of `FormerPeer` can do.
-import JSON
-
 extension FormerPeer {
     func test(_ name: String, _ request: PeerRequest) async throws(Refusal) -> PeerReply {
         switch (request.method, name) {

@@ -1,8 +1,8 @@
+import JSON
+
 /// Who may do what in a namespace, as its standard's metadata has it.
 ///
 /// A policy applies only to creates, deletes and promotions.
-import JSON
-
 struct GovernancePolicy {
     enum Level: String {
         case any

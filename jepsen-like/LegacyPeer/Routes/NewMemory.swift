@@ -1,8 +1,8 @@
+import JSON
+
 /// What a client sends to have something remembered.
 ///
 /// Defaults and validation are here; identity and permission are decided elsewhere.
-import JSON
-
 struct NewMemory {
     var title: String
     var content: String

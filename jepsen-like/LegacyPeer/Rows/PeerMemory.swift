@@ -1,6 +1,7 @@
-/// A memory as v0.6.3 keeps it and sends it.
-///
-/// None of its fifteen fields is normalised: times, titles and namespaces stay the texts that they came as.
+// A memory as v0.6.3 keeps it and sends it.
+//
+// None of its fifteen fields is normalised: times, titles and namespaces stay the texts that they came as.
+
 import JSON
 
 public enum PeerTier: String, Hashable, Sendable, Comparable {

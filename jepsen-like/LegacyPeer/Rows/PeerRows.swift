@@ -1,4 +1,5 @@
-/// Links, pending actions, decisions and namespace standards as v0.6.3 keeps and sends them.
+// Links, pending actions, decisions and namespace standards as v0.6.3 keeps and sends them.
+
 import JSON
 
 public struct PeerLink: Hashable, Sendable {

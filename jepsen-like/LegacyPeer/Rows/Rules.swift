@@ -1,6 +1,7 @@
-/// What v0.6.3 lets into its tables.
-///
-/// Values are checked against limits and character sets, but never changed.
+// What v0.6.3 lets into its tables.
+//
+// Values are checked against limits and character sets, but never changed.
+
 import JSON
 
 /// A value of the right type that breaks a rule.

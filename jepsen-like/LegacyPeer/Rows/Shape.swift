@@ -1,6 +1,7 @@
-/// Reads typed fields out of JSON as strictly as the original's decoder does.
-///
-/// Only types are checked here; `Rules` checks the values.
+// Reads typed fields out of JSON as strictly as the original's decoder does.
+//
+// Only types are checked here; `Rules` checks the values.
+
 import JSON
 
 /// A document that is JSON, but not of the expected shape. One such element refuses a whole request.

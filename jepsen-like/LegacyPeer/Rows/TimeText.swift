@@ -1,6 +1,6 @@
-/// Times as v0.6.3 writes them, and what it takes for one.
-///
-/// Do not use this to compare the times of rows: the original compares them as text.
+// Times as v0.6.3 writes them, and what it takes for one.
+//
+// Do not use this to compare the times of rows: the original compares them as text.
 
 #if canImport(Glibc)
 import Glibc

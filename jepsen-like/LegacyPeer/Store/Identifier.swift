@@ -1,5 +1,4 @@
 /// Generates unique ids.
-
 enum Identifier {
     /// A random UUID (version 4) in lower case.
     static func random() -> String {

@@ -1,6 +1,7 @@
-/// What a killed node comes back with: a file of rows as JSON lines, each standing for the last word on its key.
-///
-/// The node must not go on after a failed write, or a test would blame it for rows that the disk refused.
+// What a killed node comes back with: a file of rows as JSON lines, each standing for the last word on its key.
+//
+// The node must not go on after a failed write, or a test would blame it for rows that the disk refused.
+
 import Foundation
 import JSON
 

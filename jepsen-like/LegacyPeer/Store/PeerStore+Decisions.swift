@@ -1,8 +1,8 @@
+import JSON
+
 /// Pending actions, their execution, and the standards of namespaces.
 ///
 /// A node that receives a decision does not ask who made it.
-import JSON
-
 extension PeerStore {
     /// Only a row that is still pending can be decided.
     /// - Returns: the decided row, or nil when nothing changed.

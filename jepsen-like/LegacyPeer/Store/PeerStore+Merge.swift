@@ -1,8 +1,8 @@
+import JSON
+
 /// What becomes of two memories with one title: the merge of v0.6.3, with its faults.
 ///
 /// Do not improve these rules: tests need the faults.
-import JSON
-
 extension PeerStore {
     /// A row of a peer. What is merged depends on the title and namespace, never on the id.
     mutating func merge(_ incoming: PeerMemory) throws(StoreError) {

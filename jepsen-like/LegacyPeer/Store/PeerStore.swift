@@ -1,6 +1,7 @@
-/// The tables of one node, and what every write to them keeps true.
-///
-/// The store stamps rows with the wall clock and removes dependent rows together. It never waits.
+// The tables of one node, and what every write to them keeps true.
+//
+// The store stamps rows with the wall clock and removes dependent rows together. It never waits.
+
 import JSON
 
 /// What the original's database would refuse. Receivers count such an item as skipped; clients see a 500.

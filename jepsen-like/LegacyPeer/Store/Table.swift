@@ -1,6 +1,7 @@
-/// Rows by key, in the order they were first written, with the keys that the file does not know yet.
-///
-/// Keys are compared by bytes, so texts that Unicode calls equivalent stay distinct.
+// Rows by key, in the order they were first written, with the keys that the file does not know yet.
+//
+// Keys are compared by bytes, so texts that Unicode calls equivalent stay distinct.
+
 import JSON
 
 /// One or more texts as a key.

@@ -1,8 +1,8 @@
+import JSON
+
 /// The ten kinds of news a node tells its peers.
 ///
 /// They carry only what v0.6.3 sends, even where a receiver would need more.
-import JSON
-
 enum Broadcast: Sendable {
     case store(PeerMemory)
     case delete(String)

@@ -1,8 +1,8 @@
+import JSON
+
 /// Asks peers for memories that never arrived.
 ///
 /// This is the only repair that v0.6.3 has. It fetches one page per pass and repairs nothing but memories.
-import JSON
-
 extension FormerPeer {
     func catchUpForever() async {
         do {

@@ -1,6 +1,7 @@
-/// Tells peers what was written here, and counts who heard it.
-///
-/// The local write stays even if too few peers heard it, and failed deliveries are forgotten.
+// Tells peers what was written here, and counts who heard it.
+//
+// The local write stays even if too few peers heard it, and failed deliveries are forgotten.
+
 import JSON
 
 /// How a broadcast ended for the client who waits for it.

@@ -1,8 +1,8 @@
+import JSON
+
 /// The two sync routes, by which other nodes push and fetch rows.
 ///
 /// As in v0.6.3, they do not ask who the caller is.
-import JSON
-
 extension FormerPeer {
     /// `POST /api/v1/sync/push`
     func receivePush(_ request: PeerRequest) throws(Refusal) -> PeerReply {

@@ -1,8 +1,8 @@
+import JSON
+
 /// Applies a push, item by item, each for itself.
 ///
 /// A push never fails as a whole: the answer is 200 whatever was skipped.
-import JSON
-
 struct PushReceiver {
     /// What became of an item that follows the rules.
     private enum Outcome {

@@ -1,8 +1,8 @@
+import JSON
+
 /// The body of `POST /api/v1/sync/push`.
 ///
 /// Only its fields and caps are checked here, so an item that breaks a rule does not fail the others.
-import JSON
-
 struct PushRequest {
     static let itemsMax = 1000
 

@@ -1,9 +1,9 @@
+import HistoryCheckers
+
 /// The run second by second: how many operations of each kind began, how they ended, and how long they took.
 ///
 /// An operation belongs to the second in which it began, so that all charts agree on where it is. Durations count only
 /// for operations that succeeded.
-import HistoryCheckers
-
 struct SecondSeries: Sendable {
     /// On the clock of the run.
     let firstSecond: Int

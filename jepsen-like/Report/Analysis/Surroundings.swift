@@ -1,8 +1,8 @@
+import HistoryCheckers
+
 /// The calls that one needs to see beside those that a violation names.
 ///
 /// The named calls are always included.
-import HistoryCheckers
-
 enum Surroundings {
     /// Calls on the same thing shortly before and after each named one, and those before it whose end nobody knows:
     /// these may take effect at any later time, so they are the usual suspects.

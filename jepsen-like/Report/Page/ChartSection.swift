@@ -1,5 +1,4 @@
 /// The titles, legends and controls of the charts and the timeline, and the areas that the script draws into.
-
 struct ChartSection {
     let run: RunAnalysis
     let embedded: EmbeddedCalls

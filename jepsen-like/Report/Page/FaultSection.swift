@@ -1,8 +1,8 @@
+import JSON
+
 /// What was broken on purpose, what shows that it was, and what could not be tried.
 ///
 /// Faults that were skipped or have no evidence are listed too.
-import JSON
-
 struct FaultSection {
     let run: RunAnalysis
     /// Objects with `nemesis` and `reason`.

@@ -1,8 +1,8 @@
+import HistoryCheckers
+
 /// Every finding of every judge, with the calls that belong to it and its address on the page.
 ///
 /// The judges are ordered and the violations numbered here.
-import HistoryCheckers
-
 struct FindingList: Sendable {
     struct Entry: Sendable {
         let finding: Judgement.Finding

@@ -1,8 +1,8 @@
+import JSON
+
 /// Numbers and values as people read them.
 ///
 /// Do not use these forms for anything that a program reads back.
-import JSON
-
 enum Format {
     /// 12345 as `12,345`.
     static func count(_ number: Int) -> String {

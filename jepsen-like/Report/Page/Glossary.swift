@@ -1,7 +1,6 @@
 /// Words that not everybody knows, and what they mean.
 ///
 /// The explanations open on demand and must assume no knowledge of consensus.
-
 enum Glossary {
     /// A word of the trade; its raw value is what the page shows.
     enum Term: String, CaseIterable {

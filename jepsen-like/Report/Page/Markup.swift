@@ -2,7 +2,6 @@
 ///
 /// Literal text in the code is HTML. Whatever is interpolated is escaped, unless it is `Markup` itself. A `String` is
 /// never taken for HTML by default.
-
 struct Markup: ExpressibleByStringInterpolation, Sendable {
     let html: String
 

@@ -2,7 +2,6 @@
 ///
 /// This includes a policy that forbids network access and a place where script errors show. A page must not depend on
 /// another file.
-
 enum PageFrame {
     /// - Parameters:
     ///   - data: becomes a JSON element that the script reads; nil for none.

@@ -1,6 +1,6 @@
-/// Kinds of faults and names of judges in plain words.
-///
-/// An unknown fault or judge is still shown, by its name alone.
+// Kinds of faults and names of judges in plain words.
+//
+// An unknown fault or judge is still shown, by its name alone.
 
 struct FaultWords {
     /// Continues "while …".

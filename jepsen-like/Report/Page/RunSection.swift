@@ -1,8 +1,8 @@
+import JSON
+
 /// How to do the run again, and what it was made of.
 ///
 /// Every field of the header is shown, even an unknown one.
-import JSON
-
 struct RunSection {
     let header: JSONObject
     let command: String

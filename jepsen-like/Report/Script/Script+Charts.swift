@@ -1,7 +1,6 @@
 /// The charts over the whole run: faults, durations, rates and leaders.
 ///
 /// Input is handled elsewhere.
-
 extension Script {
     static let charts = #"""
         const seconds = run.seconds;

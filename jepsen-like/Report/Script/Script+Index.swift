@@ -2,7 +2,6 @@
 /// that leads to its report.
 ///
 /// No row is hidden until somebody types. The line breaks at a run that lacks the figure.
-
 extension Script {
     static let index = #"""
         "use strict";

@@ -1,7 +1,6 @@
 /// Calls as boxes in one row for each process.
 ///
 /// The timeline and the counter-examples share this drawing, and each chooses the calls to show.
-
 extension Script {
     static let lanes = #"""
         const laneHeight = 22;

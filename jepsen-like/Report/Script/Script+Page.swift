@@ -1,7 +1,6 @@
 /// What makes the page answer: pointer, keyboard, links, the copy button, and drawing again when it must.
 ///
 /// It also starts the script and marks one moment in all charts. The tables must be readable without it.
-
 extension Script {
     static let page = #"""
         const charts = new Map([

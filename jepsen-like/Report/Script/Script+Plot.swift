@@ -1,5 +1,4 @@
 /// What all drawings share: colours, the scale of time, axes and the shades of the faults.
-
 extension Script {
     static let plot = #"""
         const theme = {};

@@ -1,7 +1,6 @@
 /// The run's data in the page, and how its numbers are written.
 ///
 /// A text from the run must never be put into the page as HTML.
-
 extension Script {
     static let values = #"""
         "use strict";

@@ -1,7 +1,6 @@
 /// The programs inside the pages, put together from their parts.
 ///
 /// They contain no data and are the same for every run.
-
 enum Script {
     static let report = [values, plot, charts, lanes, timeline, page].joined(separator: "\n")
 

@@ -1,7 +1,6 @@
 /// The report's own parts: verdicts, charts, timeline, counter-examples.
 ///
 /// A phone must show everything that a wide screen does.
-
 extension Style {
     static let figures = """
         .top { margin: 0 -1rem; padding: 1.4rem 1rem 1rem; border-top: .45rem solid var(--doubtful); }

@@ -1,5 +1,4 @@
 /// The parts that only the page over several runs has.
-
 extension Style {
     static let runs = """
         header { padding-top: 1.4rem; }

@@ -1,7 +1,6 @@
 /// Text, tables and controls, from a phone to a wide screen.
 ///
 /// Both kinds of page share these styles. No fixed width may exceed a phone's screen.
-
 extension Style {
     static let text = """
         * { box-sizing: border-box; }

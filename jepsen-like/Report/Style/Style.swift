@@ -1,7 +1,6 @@
 /// The looks of the pages, put together from their parts, and their colours by meaning.
 ///
 /// No font or image is loaded. Colour alone never carries a meaning; there is always a word, a sign or a pattern too.
-
 enum Style {
     static let report = [colours, text, figures].joined(separator: "\n")
     static let index = [colours, text, runs].joined(separator: "\n")

@@ -1,8 +1,8 @@
-/// Swift's timers under the clock shim: the wall clock is off as set, and every wait takes as long as it was to take.
-///
-///     clock WALL_OFFSET_SECONDS TRUE_SECONDS_SINCE_1970
-///
-/// Waits must be measured with a clock that the shim does not change.
+// Swift's timers under the clock shim: the wall clock is off as set, and every wait takes as long as it was to take.
+//
+//     clock WALL_OFFSET_SECONDS TRUE_SECONDS_SINCE_1970
+//
+// Waits must be measured with a clock that the shim does not change.
 
 import Dispatch
 import Foundation

@@ -1,8 +1,8 @@
+import Raft
+
 /// Copies of a whole disk, and disks that are put back from them, as an operator does it while the node is stopped.
 ///
 /// Restoring a copy does not bring back what an ended process had open.
-import Raft
-
 extension MemoryDisk {
     public struct Copy: Sendable {
         fileprivate var state: State

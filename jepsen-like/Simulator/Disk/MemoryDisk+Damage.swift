@@ -1,8 +1,8 @@
+import Raft
+
 /// What happens to a disk without anybody asking it: an emptied directory, a bit that turned.
 ///
 /// The damage leaves no trace beyond what an operator would find on a real disk.
-import Raft
-
 extension MemoryDisk {
     /// What a disk writes whole.
     private static let sectorBytes = 512

@@ -1,9 +1,9 @@
+import Raft
+
 /// Directories inside a `MemoryDisk`, for programs beside the log: names with slashes, each directory synced on its
 /// own.
 ///
 /// A name never outlives the directory that it is in.
-import Raft
-
 extension MemoryDisk {
     /// What stands before the last slash; empty for the root, which always exists.
     static func directory(of name: String) -> Substring {

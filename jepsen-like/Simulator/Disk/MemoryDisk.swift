@@ -1,11 +1,10 @@
+import Raft
+import Synchronization
+
 /// A directory in memory that forgets what was never synced: the twin of `PosixDisk` for tests and the simulator.
 ///
 /// Each file has a visible and a durable image, the directory has unsynced changes of its own, and faults can be
 /// injected. Its behaviour depends only on the calls made and the seeds given.
-
-import Raft
-import Synchronization
-
 public final class MemoryDisk: Disk {
     struct State: Sendable {
         /// By number; a number is never reused.

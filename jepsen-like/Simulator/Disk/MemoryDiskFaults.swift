@@ -1,6 +1,7 @@
-/// What can go wrong on a `MemoryDisk`, and what a power cut leaves behind.
-///
-/// All random choices come from the seed.
+// What can go wrong on a `MemoryDisk`, and what a power cut leaves behind.
+//
+// All random choices come from the seed.
+
 import Raft
 
 public struct DiskFault: Hashable, Sendable {

@@ -1,7 +1,8 @@
-/// One file of a `MemoryDisk`: what programs see, and what the platter holds.
-///
-/// It tracks the sectors in which the two may differ. A byte becomes durable only by a sync, or by chance in a power
-/// cut.
+// One file of a `MemoryDisk`: what programs see, and what the platter holds.
+//
+// It tracks the sectors in which the two may differ. A byte becomes durable only by a sync, or by chance in a power
+// cut.
+
 import Raft
 
 struct MemoryInode: Sendable {

@@ -1,4 +1,4 @@
-/// What a run does to its cluster, as plain values: drawn beforehand, printable, and droppable one by one.
+// What a run does to its cluster, as plain values: drawn beforehand, printable, and droppable one by one.
 
 public enum FaultKind: String, Sendable, CaseIterable {
     // Processes.

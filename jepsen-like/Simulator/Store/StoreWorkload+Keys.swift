@@ -1,8 +1,8 @@
-/// Keys, credentials and signatures in the store's workload. Names move on with the sequence, because what was revoked
-/// stays so.
 import JSON
 import StateMachine
 
+/// Keys, credentials and signatures in the store's workload. Names move on with the sequence, because what was revoked
+/// stays so.
 extension StoreWorkload {
     private static let agents = ["ada", "bob", "cyd"]
     private static let signingKey = [UInt8](repeating: 7, count: Ed25519.keyBytes)

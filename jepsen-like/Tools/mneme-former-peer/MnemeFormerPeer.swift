@@ -1,6 +1,7 @@
-/// The command `mneme-former-peer`: one node of the model as a process.
-///
-/// Its flags are those of `serve` in v0.6.3, as far as the model supports them.
+// The command `mneme-former-peer`: one node of the model as a process.
+//
+// Its flags are those of `serve` in v0.6.3, as far as the model supports them.
+
 import ArgumentParser
 import LegacyPeer
 

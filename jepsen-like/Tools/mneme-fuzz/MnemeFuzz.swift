@@ -1,10 +1,10 @@
-/// `mneme-fuzz`: hostile input by the million.
-///
-/// If an input crashes the process, that input is named on standard error.
 import ArgumentParser
 import Foundation
 import Fuzzers
 
+/// `mneme-fuzz`: hostile input by the million.
+///
+/// If an input crashes the process, that input is named on standard error.
 @main
 struct MnemeFuzz: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,8 +1,8 @@
-/// `mneme-jepsen agents` plays `AgentsCase`.
 import ArgumentParser
 import ClusterTools
 import Harness
 
+/// `mneme-jepsen agents` plays `AgentsCase`.
 struct AgentsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "agents", abstract: "Start many `mneme mcp` on one empty directory, and kill them and their node.")

@@ -2,7 +2,6 @@
 ///
 /// Each has the workload and faults under which it shows soonest. The run knows nothing of the mutant, so the same run
 /// without it must pass.
-
 struct BlackBoxMutant {
     var label: String
     var workload: String

@@ -1,4 +1,5 @@
-/// `mneme-jepsen chaos`, `matrix` and `power`: many runs at once.
+// `mneme-jepsen chaos`, `matrix` and `power`: many runs at once.
+
 import ArgumentParser
 import ClusterTools
 import Harness

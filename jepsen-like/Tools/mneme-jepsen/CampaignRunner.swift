@@ -1,6 +1,3 @@
-/// Runs cell after cell and prints a line for each.
-///
-/// The table is also available as Markdown.
 import ArgumentParser
 import ClusterTools
 import Foundation
@@ -8,6 +5,9 @@ import Harness
 import HistoryCheckers
 import Posix
 
+/// Runs cell after cell and prints a line for each.
+///
+/// The table is also available as Markdown.
 struct CampaignRunner {
     let common: CommonOptions
     let seconds: Int

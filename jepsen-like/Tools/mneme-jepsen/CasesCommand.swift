@@ -1,9 +1,9 @@
-/// `mneme-jepsen cases`: S1 to S24 and D1 to D6, one after the other.
 import ArgumentParser
 import ClusterTools
 import Harness
 import Posix
 
+/// `mneme-jepsen cases`: S1 to S24 and D1 to D6, one after the other.
 struct CasesCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cases",

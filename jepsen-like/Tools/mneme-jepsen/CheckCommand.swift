@@ -1,12 +1,12 @@
-/// `mneme-jepsen check`: judges a history that is in a file.
-///
-/// It chooses the judges for a history that does not say what it is.
 import ArgumentParser
 import ClusterTools
 import Foundation
 import Harness
 import HistoryCheckers
 
+/// `mneme-jepsen check`: judges a history that is in a file.
+///
+/// It chooses the judges for a history that does not say what it is.
 struct CheckCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "check", abstract: "Judge a stored history again, also one written by others.",

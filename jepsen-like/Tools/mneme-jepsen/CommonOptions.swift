@@ -1,12 +1,12 @@
-/// Flags that every command with a cluster has.
-///
-/// They locate the executable under test, the preload libraries and the directory of results.
 import ArgumentParser
 import ClusterTools
 import Foundation
 import Harness
 import Posix
 
+/// Flags that every command with a cluster has.
+///
+/// They locate the executable under test, the preload libraries and the directory of results.
 struct CommonOptions: ParsableArguments {
     @Option(help: "Executable of the nodes. (default: mneme beside this program)")
     var mneme: String?

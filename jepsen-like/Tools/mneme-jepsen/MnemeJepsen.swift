@@ -1,10 +1,10 @@
-/// `mneme-jepsen`: breaks real clusters and judges what their clients saw.
-///
-/// This is only the command line; knowledge of databases, faults and judges belongs elsewhere.
 import ArgumentParser
 import ClusterTools
 import Harness
 
+/// `mneme-jepsen`: breaks real clusters and judges what their clients saw.
+///
+/// This is only the command line; knowledge of databases, faults and judges belongs elsewhere.
 @main
 struct MnemeJepsen: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

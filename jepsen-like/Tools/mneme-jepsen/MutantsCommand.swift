@@ -1,11 +1,11 @@
-/// `mneme-jepsen mutants`: nodes with a bug on purpose, which the harness has to find from outside.
-///
-/// An attempt is as many runs as fit into its time. The mutant counts as caught when one of them fails.
 import ArgumentParser
 import ClusterTools
 import Harness
 import HistoryCheckers
 
+/// `mneme-jepsen mutants`: nodes with a bug on purpose, which the harness has to find from outside.
+///
+/// An attempt is as many runs as fit into its time. The mutant counts as caught when one of them fails.
 struct MutantsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "mutants",

@@ -1,8 +1,8 @@
-/// `mneme-jepsen run`: one workload under some faults.
 import ArgumentParser
 import ClusterTools
 import Harness
 
+/// `mneme-jepsen run`: one workload under some faults.
 struct RunCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "run", abstract: "Run one workload under some faults, and judge it.")

@@ -1,4 +1,3 @@
-/// Runs with a person in front of them: signals end a run in order, and the end is told in words.
 import ArgumentParser
 import ClusterTools
 import Foundation
@@ -6,6 +5,7 @@ import Harness
 import HistoryCheckers
 import Posix
 
+/// Runs with a person in front of them: signals end a run in order, and the end is told in words.
 enum Runner {
     /// - Throws: `ExitCode` after an interruption, or when the harness itself failed.
     static func run(_ options: RunOptions, console: Console, isQuiet: Bool = false) async throws -> RunResult {

@@ -1,11 +1,11 @@
-/// `mneme-jepsen sabotage`: the harness is made wrong in twelve ways, and each has to show.
-///
-/// Each sabotage gets the run in which it is most likely to show.
 import ArgumentParser
 import ClusterTools
 import Harness
 import HistoryCheckers
 
+/// `mneme-jepsen sabotage`: the harness is made wrong in twelve ways, and each has to show.
+///
+/// Each sabotage gets the run in which it is most likely to show.
 struct SabotageCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "sabotage",

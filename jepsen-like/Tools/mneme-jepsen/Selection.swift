@@ -1,8 +1,8 @@
+import ArgumentParser
+
 /// What `--only` and its like name.
 ///
 /// An unknown name is refused. So is an empty selection, because a run of nothing would pass.
-import ArgumentParser
-
 enum Selection {
     /// - Parameters:
     ///   - text: names, separated by commas, in any case; nil for a flag that was not given.

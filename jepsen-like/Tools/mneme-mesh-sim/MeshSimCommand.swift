@@ -1,10 +1,10 @@
-/// `mneme-mesh-sim`: federated stores on virtual time, one seed per run.
-///
-/// It is not a subcommand of `mneme-sim`, because it needs the HTTP API and would triple the time to build that.
 import ArgumentParser
 import MeshSimulator
 import StateMachine
 
+/// `mneme-mesh-sim`: federated stores on virtual time, one seed per run.
+///
+/// It is not a subcommand of `mneme-sim`, because it needs the HTTP API and would triple the time to build that.
 @main
 struct MeshSimCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

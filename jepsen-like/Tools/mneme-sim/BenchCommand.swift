@@ -1,7 +1,7 @@
-/// How much faster than real time: standing still, under load, and in the mix of a campaign.
 import ArgumentParser
 import Simulator
 
+/// How much faster than real time: standing still, under load, and in the mix of a campaign.
 struct BenchCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "bench", abstract: "Measure the speed of the simulator on one core.")

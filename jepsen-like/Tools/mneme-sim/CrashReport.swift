@@ -1,10 +1,10 @@
+import Foundation
+import Simulator
+
 /// Says which run it was when the process dies in the middle of one.
 ///
 /// The handler must not allocate or lock, so what it needs is prepared beforehand. The run has one thread, so nothing
 /// changes while the handler reads it.
-import Foundation
-import Simulator
-
 enum CrashReport {
     // nonisolated(unsafe): set and read on the one thread that runs the simulation, or by a signal that interrupted it.
     nonisolated(unsafe) private static var simulation: Simulation?

@@ -1,7 +1,7 @@
-/// The same seed twice here and once in another process: three equal hashes, or the run depends on something it must not.
 import ArgumentParser
 import Simulator
 
+/// The same seed twice here and once in another process: three equal hashes, or the run depends on something it must not.
 struct DeterminismCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "determinism", abstract: "Run every seed three times and compare the event hashes.",

@@ -1,9 +1,9 @@
-/// The exhaustive check: every reachable state of small worlds, by the core's own code.
 import ArgumentParser
 import Foundation
 import ModelChecker
 import RaftCore
 
+/// The exhaustive check: every reachable state of small worlds, by the core's own code.
 struct ExploreCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "explore",

@@ -1,8 +1,8 @@
-/// Every seed that ever failed, run again.
 import ArgumentParser
 import Foundation
 import Simulator
 
+/// Every seed that ever failed, run again.
 struct LedgerCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ledger", abstract: "Run the seeds of jepsen-like/seeds.jsonl; all must be clean by now.")

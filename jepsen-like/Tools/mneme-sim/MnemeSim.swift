@@ -1,7 +1,7 @@
-/// `mneme-sim`: whole nodes on virtual time, one seed per run.
 import ArgumentParser
 import Simulator
 
+/// `mneme-sim`: whole nodes on virtual time, one seed per run.
 @main
 struct MnemeSim: ParsableCommand {
     static let configuration = CommandConfiguration(

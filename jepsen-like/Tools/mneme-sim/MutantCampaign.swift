@@ -1,4 +1,5 @@
-/// All trials of all mutants over several processes, the table at the end, and the control.
+// All trials of all mutants over several processes, the table at the end, and the control.
+
 #if MUTANTS
 import Foundation
 import RaftCore

@@ -1,6 +1,7 @@
-/// Per mutant: where it is looked for, for how long, and which broken promises count as having found it.
-///
-/// A failure counts only if it names what the mutant breaks.
+// Per mutant: where it is looked for, for how long, and which broken promises count as having found it.
+//
+// A failure counts only if it names what the mutant breaks.
+
 #if MUTANTS
 import ModelChecker
 import RaftCore

@@ -1,6 +1,7 @@
-/// What kinds of runs the mutants meet: drawn plans, some of them narrowed to where a class of bugs lives.
-///
-/// A recipe must not depend on the mutant's number, so that the control runs exactly the same plans.
+// What kinds of runs the mutants meet: drawn plans, some of them narrowed to where a class of bugs lives.
+//
+// A recipe must not depend on the mutant's number, so that the control runs exactly the same plans.
+
 #if MUTANTS
 import Raft
 import Simulator

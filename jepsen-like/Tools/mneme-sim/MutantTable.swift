@@ -1,4 +1,5 @@
-/// All mutants and how each is found.
+// All mutants and how each is found.
+
 #if MUTANTS
 extension MutantCase {
     private typealias Property = MutantProperty

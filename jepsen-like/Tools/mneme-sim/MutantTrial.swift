@@ -1,4 +1,5 @@
-/// One trial in worker processes: seeds from its own range until the mutant is caught for the right reason.
+// One trial in worker processes: seeds from its own range until the mutant is caught for the right reason.
+
 #if MUTANTS
 import Foundation
 import RaftCore

@@ -1,4 +1,5 @@
-/// One trial of one mutant, or of the control: seeds one after the other until something is found or the budget is spent.
+// One trial of one mutant, or of the control: seeds one after the other until something is found or the budget is spent.
+
 #if MUTANTS
 import ArgumentParser
 import Foundation

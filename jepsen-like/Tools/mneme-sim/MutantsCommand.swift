@@ -1,10 +1,10 @@
-/// Whether the harness would notice: each bug of the list in turn, until it is caught or its budget is spent.
 import ArgumentParser
 import Foundation
 import RaftCore
 import Simulator
 import Synchronization
 
+/// Whether the harness would notice: each bug of the list in turn, until it is caught or its budget is spent.
 struct MutantsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "mutants", abstract: "Inject one bug at a time and see that it is caught.",

@@ -1,6 +1,7 @@
-/// Bugs of the store that break a promise to somebody, and whether the judge of promises notices each.
-///
-/// A bug counts as found only if the judge reports the particular promise that it breaks.
+// Bugs of the store that break a promise to somebody, and whether the judge of promises notices each.
+//
+// A bug counts as found only if the judge reports the particular promise that it breaks.
+
 #if MUTANTS
 import StateMachine
 import StoreSimulation

@@ -1,8 +1,8 @@
-/// Promises to people, under wrong clocks.
 import ArgumentParser
 import StateMachine
 import StoreSimulation
 
+/// Promises to people, under wrong clocks.
 struct PromisesCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "promises",

@@ -1,8 +1,8 @@
-/// One seed, looked at closely.
 import ArgumentParser
 import Foundation
 import Simulator
 
+/// One seed, looked at closely.
 struct ReplayCommand: ParsableCommand {
     static let configuration = CommandConfiguration(commandName: "replay", abstract: "Run one seed.")
 

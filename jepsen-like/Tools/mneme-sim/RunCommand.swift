@@ -1,9 +1,9 @@
-/// A campaign: many seeds, several processes, one summary.
 import ArgumentParser
 import Foundation
 import Simulator
 import Synchronization
 
+/// A campaign: many seeds, several processes, one summary.
 struct RunCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "run", abstract: "Run many seeds and sum up.",

@@ -1,7 +1,7 @@
-/// An outcome as a line between a worker and whoever started it, and as a line for people.
 import Foundation
 import Simulator
 
+/// An outcome as a line between a worker and whoever started it, and as a line for people.
 enum RunLine {
     static func summary(_ outcome: RunOutcome, coreSeconds: Double) -> String {
         let virtual = Double(outcome.virtualNanoseconds) * 1e-9

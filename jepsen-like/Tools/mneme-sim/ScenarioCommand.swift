@@ -1,7 +1,7 @@
-/// Scripted scenarios: what random faults meet too rarely, or what only a measure shows.
 import ArgumentParser
 import Simulator
 
+/// Scripted scenarios: what random faults meet too rarely, or what only a measure shows.
 struct ScenarioCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "scenario", abstract: "Run a scripted scenario; without a name, all of them.")

@@ -1,8 +1,8 @@
-/// Makes a failing run small: fault kinds, knobs, nodes, clients, requests, time, and at last single faults.
 import ArgumentParser
 import Foundation
 import Simulator
 
+/// Makes a failing run small: fault kinds, knobs, nodes, clients, requests, time, and at last single faults.
 struct ShrinkCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "shrink", abstract: "Find a smaller plan that fails in the same way.")

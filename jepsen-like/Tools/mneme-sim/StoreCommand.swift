@@ -1,7 +1,7 @@
-/// Whole clusters over the real SQLite store on simulated disks.
 import ArgumentParser
 import StoreSimulation
 
+/// Whole clusters over the real SQLite store on simulated disks.
 struct StoreCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "store",

@@ -1,8 +1,8 @@
-/// Runs seeds one after the other and writes a line for each: what a campaign starts in processes of its own.
 import ArgumentParser
 import Foundation
 import Simulator
 
+/// Runs seeds one after the other and writes a line for each: what a campaign starts in processes of its own.
 struct WorkCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "work", abstract: "Run seeds and print one line each, for other commands.", shouldDisplay: false)

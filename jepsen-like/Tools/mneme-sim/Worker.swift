@@ -1,8 +1,8 @@
-/// One worker process: seeds in, outcomes out. When it dies, that is the outcome of the seed it was at, and the next
-/// worker goes on after it.
 import Foundation
 import Simulator
 
+/// One worker process: seeds in, outcomes out. When it dies, that is the outcome of the seed it was at, and the next
+/// worker goes on after it.
 struct Worker {
     var seeds: SeedRange
     /// Arguments beside the seeds.

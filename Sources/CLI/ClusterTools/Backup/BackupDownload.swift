@@ -1,6 +1,3 @@
-/// Takes a backup from whichever node can give one, through the public API, and checks it while it is saved.
-///
-/// When a node fails in the middle, the backup begins anew with the next.
 import BackupFormat
 import Client
 import JSON
@@ -9,6 +6,9 @@ import NIOPosix
 import Posix
 import Synchronization
 
+/// Takes a backup from whichever node can give one, through the public API, and checks it while it is saved.
+///
+/// When a node fails in the middle, the backup begins anew with the next.
 public final class BackupDownload: Sendable {
     public struct Outcome: Sendable {
         public var manifest: BackupManifest
@@ -65,7 +65,8 @@ public final class BackupDownload: Sendable {
                 } catch let failure as NodeFailure {
                     try Task.checkCancellation()
                     failures[place] = failure
-                    let (text, hadBegun) = ("\(client.endpoints[place]): \(failure.reason)", output.writtenBytes > 0)
+                    let text = "\(client.endpoints[place]): \(failure.reason)"
+                    let hadBegun = output.writtenBytes > 0
                     guard try output.beginAnew() else { throw ToolError("\(text). What was written is no backup") }
                     if hadBegun, place + 1 < failures.count { progress.note("warning: \(text); trying the next node") }
                 }
@@ -104,7 +105,8 @@ public final class BackupDownload: Sendable {
         _ stream: StreamedResponse, from place: Int, _ before: NodeReport, into output: inout BackupOutput
     ) async throws -> BackupManifest {
         var decoder = try BackupDecoder()
-        var (lastSign, refusal) = (ContinuousClock.now, [UInt8]())
+        var lastSign = ContinuousClock.now
+        var refusal = [UInt8]()
         while true {
             let piece = try await stream.next(within: .milliseconds(Self.pollMilliseconds))
             try Task.checkCancellation()

@@ -1,8 +1,8 @@
-/// Where the bytes of a backup go: to standard output, or to a file that gets its name only when it is whole and durable.
 import BackupFormat
 import Foundation
 import Posix
 
+/// Where the bytes of a backup go: to standard output, or to a file that gets its name only when it is whole and durable.
 struct BackupOutput {
     private enum Place {
         case standardOutput
@@ -26,7 +26,8 @@ struct BackupOutput {
         let directory: String
         switch place {
         case .standardOutput:
-            (descriptor, partialPath) = (STDOUT_FILENO, nil)
+            descriptor = STDOUT_FILENO
+            partialPath = nil
             return
         case .file(let file): directory = Self.directory(of: file)
         case .directory(let named): directory = named

@@ -1,9 +1,9 @@
-/// Derives the acting agent and the default namespace when the user names none.
-///
-/// The host name must not appear if the user asked to hide it.
 import Foundation
 import Posix
 
+/// Derives the acting agent and the default namespace when the user names none.
+///
+/// The host name must not appear if the user asked to hide it.
 public enum CallerIdentity {
     private static let idBytesMax = 128
 

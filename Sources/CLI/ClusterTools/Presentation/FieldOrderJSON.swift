@@ -1,9 +1,9 @@
-/// A memory as indented JSON with its fields in their traditional order, as `get` prints it.
-///
-/// This form is for people. Output for programs uses the compact form.
 import Client
 import JSON
 
+/// A memory as indented JSON with its fields in their traditional order, as `get` prints it.
+///
+/// This form is for people. Output for programs uses the compact form.
 public enum FieldOrderJSON {
     package static let order = [
         "id", "tier", "namespace", "title", "content", "tags", "priority", "confidence", "source", "access_count",

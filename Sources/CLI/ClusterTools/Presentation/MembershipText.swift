@@ -1,9 +1,9 @@
-/// Members and changes of membership as people read them.
-///
-/// A change that is still under way must not be described as done.
 import Client
 import JSON
 
+/// Members and changes of membership as people read them.
+///
+/// A change that is still under way must not be described as done.
 public enum MembershipText {
     public static func table(_ cluster: ClusterMembers) -> String {
         var table = TextTable([

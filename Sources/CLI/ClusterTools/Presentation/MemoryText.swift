@@ -1,10 +1,10 @@
-/// Memories as lines of text, in the shapes that existing scripts read.
-///
-/// The formats are those of v0.6.3. Only recall uses colour, and only on a terminal.
 import Client
 import JSON
 import TextFormats
 
+/// Memories as lines of text, in the shapes that existing scripts read.
+///
+/// The formats are those of v0.6.3. Only recall uses colour, and only on a terminal.
 public struct MemoryText: Sendable {
     private static let recallContentCharactersMax = 200
 

@@ -1,8 +1,8 @@
+import Client
+
 /// How far one stage of long work is, how fast it goes and how long it will take, as one line of text.
 ///
 /// It reads no clock and writes nowhere; `ProgressLine` does both.
-import Client
-
 public struct ProgressEstimate: Sendable {
     public enum Unit: Sendable { case bytes, rows }
 
@@ -32,8 +32,10 @@ public struct ProgressEstimate: Sendable {
         let share = Double(max(0, done)) / Double(total)
         let filled = Int(share * Double(Self.barCells))
         let bar = "[" + String(repeating: "#", count: filled).rightPadded(to: Self.barCells) + "]"
-        let (percent, counts) = ("\(Int(share * 100))%", "\(text(done)) of \(text(total))")
-        var (speed, left) = ("", "")
+        let percent = "\(Int(share * 100))%"
+        let counts = "\(text(done)) of \(text(total))"
+        var speed = ""
+        var left = ""
         if let rate = rate(done, at: now) {
             speed = "\(text(Int(rate)))\(unit == .rows ? " rows" : "")/s"
             left = rate < 1 ? "stalled" : "\(Self.text(seconds: Int(min(1e9, Double(total - done) / rate + 1)))) left"
@@ -61,7 +63,8 @@ public struct ProgressEstimate: Sendable {
 
     /// As in `980 B`, `4.2 MiB` or `310 GiB`.
     public static func text(bytes: Int) -> String {
-        var (value, units) = (Double(bytes), ["B", "KiB", "MiB", "GiB", "TiB"][...])
+        var value = Double(bytes)
+        var units = ["B", "KiB", "MiB", "GiB", "TiB"][...]
         while value >= 1_000, units.count > 1 { (value, units) = (value / 1_024, units.dropFirst()) }
         let decimals = value < 10 && units.startIndex > 0 ? 1 : 0
         return "\(Console.fixed(value, decimals: decimals)) \(units[units.startIndex])"

@@ -1,7 +1,7 @@
-/// The part of `cluster status` that shows TLS: what each node demands, and who still comes without.
 import Client
 import JSON
 
+/// The part of `cluster status` that shows TLS: what each node demands, and who still comes without.
 enum TransportText {
     /// It is empty while no node has a certificate.
     static func section(_ reports: [NodeReport]) -> String {

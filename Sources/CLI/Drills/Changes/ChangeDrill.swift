@@ -1,11 +1,11 @@
-/// A cluster that is changed under load, step by step: other members, or another build.
-///
-/// The drill runs real processes and always removes them and their directories. It fails if a read was wrong or failed,
-/// or if an acknowledged write was lost or duplicated.
 import Client
 import ClusterTools
 import Posix
 
+/// A cluster that is changed under load, step by step: other members, or another build.
+///
+/// The drill runs real processes and always removes them and their directories. It fails if a read was wrong or failed,
+/// or if an acknowledged write was lost or duplicated.
 struct ChangeDrill: Sendable {
     /// What distinguishes one drill from another.
     struct Plan: Sendable {

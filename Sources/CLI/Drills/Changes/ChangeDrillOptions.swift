@@ -1,5 +1,4 @@
 /// How hard a drill that changes a cluster loads it, and what it prints.
-
 public struct ChangeDrillOptions: Hashable, Sendable {
     public var writers: Int
     public var readers: Int

@@ -1,8 +1,8 @@
+import JSON
+
 /// What a drill that changes a cluster under load saw, step by step.
 ///
 /// A single violation fails the drill.
-import JSON
-
 public struct ChangeDrillReport: Hashable, Sendable {
     public struct Step: Hashable, Sendable {
         public var name: String

@@ -1,10 +1,10 @@
-/// Runs and times the steps of a drill on a cluster under load.
-///
-/// A step is done only once further writes have been acknowledged, which shows that the cluster still works.
 import Client
 import ClusterTools
 import Posix
 
+/// Runs and times the steps of a drill on a cluster under load.
+///
+/// A step is done only once further writes have been acknowledged, which shows that the cluster still works.
 struct ChangeStage: Sendable {
     private static let stepLimit = Duration.seconds(60)
     static let stepMilliseconds: Int64 = 60_000
@@ -33,7 +33,8 @@ struct ChangeStage: Sendable {
         _ name: String, _ body: () async throws(ToolError) -> Void
     ) async throws(ToolError) -> ChangeDrillReport.Step {
         let clock = ContinuousClock()
-        let (writes, reads) = (ledger.count, register.reads)
+        let writes = ledger.count
+        let reads = register.reads
         _ = (ledger.takeLongest(), register.takeLongest())
         let begun = clock.now
         try await body()

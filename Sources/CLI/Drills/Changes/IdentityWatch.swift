@@ -1,10 +1,10 @@
-/// Watches a running cluster get its identity, which happens when its last node returns with the new build.
-///
-/// The drill's other clients retry, which would hide a refusal. These requests are sent once, and each has to succeed.
 import Client
 import ClusterTools
 import Posix
 
+/// Watches a running cluster get its identity, which happens when its last node returns with the new build.
+///
+/// The drill's other clients retry, which would hide a refusal. These requests are sent once, and each has to succeed.
 struct IdentityWatch: Sendable {
     private static let limit = Duration.seconds(60)
     private static let target = "/cluster/v1/registers/identity-watch"

@@ -1,8 +1,8 @@
-/// A cluster that changes completely under load: two nodes join, two are removed, the leader among them, one is
-/// replaced.
 import ClusterTools
 import Posix
 
+/// A cluster that changes completely under load: two nodes join, two are removed, the leader among them, one is
+/// replaced.
 public struct MembershipDrill: Sendable {
     private let drill: ChangeDrill
 

@@ -1,10 +1,10 @@
-/// The steps of the membership drill.
-///
-/// A step is done when the cluster shows the final configuration and any removed node has exited by itself.
 import Client
 import ClusterTools
 import Posix
 
+/// The steps of the membership drill.
+///
+/// A step is done when the cluster shows the final configuration and any removed node has exited by itself.
 struct MembershipStory: Sendable {
     /// A removed node finishes requests and says goodbye; then it ends.
     private static let exitLimit = Duration.seconds(20)

@@ -1,12 +1,12 @@
+import Client
+import JSON
+import Synchronization
+
 /// One register that is counted up without pause and read through every node, to see whether a read is ever too old.
 ///
 /// There is one writer. A linearizable read that begins after value n was acknowledged or read must return at least n,
 /// and at most the last value whose write had begun when the read ended (Herlihy and Wing, 1990). A wrong answer is
 /// never retried, since that would hide it.
-import Client
-import JSON
-import Synchronization
-
 final class RegisterWatch: Sendable {
     private struct State {
         var attempted: UInt64 = 0

@@ -1,11 +1,11 @@
-/// The steps of the upgrade drill.
-///
-/// The leader is always upgraded next, so that each build leads the other, and one node is rolled back once. A node
-/// counts as upgraded when it has applied everything that was committed at its return.
 import Client
 import ClusterTools
 import Posix
 
+/// The steps of the upgrade drill.
+///
+/// The leader is always upgraded next, so that each build leads the other, and one node is rolled back once. A node
+/// counts as upgraded when it has applied everything that was committed at its return.
 struct UpgradeStory: Sendable {
     private static let exitLimit = Duration.seconds(20)
     private static let catchUpLimit = Duration.seconds(60)

@@ -1,10 +1,10 @@
+import Client
+import JSON
+
 /// In each round a freshness client writes through one node and at once checks a recall through another.
 ///
 /// Operations are drawn at random with fixed weights. A memory counts as changed or deleted only once a node has
 /// acknowledged it.
-import Client
-import JSON
-
 extension FreshnessClient {
     private enum Kind: CaseIterable {
         case store, storeAndGoOn, update, delete, forget, archive, restore, promote, move, askAgain

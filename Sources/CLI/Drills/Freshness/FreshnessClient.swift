@@ -1,10 +1,10 @@
+import Client
+import JSON
+
 /// One client of a freshness drill: memories of its own, what they have to be, and the questions about them.
 ///
 /// No other client writes to these memories, so the client knows exactly what a recall must find. If a write's outcome
 /// is unknown, the client stops asking about that memory.
-import Client
-import JSON
-
 struct FreshnessClient: Sendable {
     static let namespaces = ["fresh", "fresh/left", "fresh/left/deep", "fresh/right", "crisp"]
     static let tiers = ["short", "mid", "long"]

@@ -1,12 +1,12 @@
-/// Stores, updates and deletes through one node and recalls through another at once, on real processes.
-///
-/// The drill starts its own cluster and always stops it. It fails on any miss (a write that is not found) or ghost
-/// (deleted or replaced content that is found).
 import Client
 import ClusterTools
 import Foundation
 import Posix
 
+/// Stores, updates and deletes through one node and recalls through another at once, on real processes.
+///
+/// The drill starts its own cluster and always stops it. It fails on any miss (a write that is not found) or ghost
+/// (deleted or replaced content that is found).
 public struct FreshnessDrill: Sendable {
     public struct Options: Hashable, Sendable {
         public var run: FreshnessRun.Options

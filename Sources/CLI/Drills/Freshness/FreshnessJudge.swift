@@ -1,7 +1,8 @@
-/// Checks one recall's answer for rows that are missing and rows that must not be there.
-///
-/// The check is a pure function. A low rank does not excuse a wrong row. Memories whose last write has an unknown
-/// outcome are not judged.
+// Checks one recall's answer for rows that are missing and rows that must not be there.
+//
+// The check is a pure function. A low rank does not excuse a wrong row. Memories whose last write has an unknown
+// outcome are not judged.
+
 import Client
 
 struct FreshnessFault: Hashable, Sendable {

@@ -1,9 +1,9 @@
+import Synchronization
+
 /// What all clients of a freshness drill have seen, and what none of them may see any more.
 ///
 /// Content is marked as deleted or replaced only after that write was acknowledged, because until then a recall may
 /// rightly find it.
-import Synchronization
-
 final class FreshnessLedger: Sendable {
     enum Count: Sendable {
         case stores, updates, deletes, others

@@ -1,6 +1,7 @@
-/// What a client of the freshness drill knows of one memory of its own, and what it asks a node.
-///
-/// A question must not expect anything that a correct answer may leave out, or the drill would raise false alarms.
+// What a client of the freshness drill knows of one memory of its own, and what it asks a node.
+//
+// A question must not expect anything that a correct answer may leave out, or the drill would raise false alarms.
+
 import Client
 import JSON
 

@@ -1,10 +1,10 @@
-/// What the rounds of a freshness drill saw: counts, latencies, and every miss and ghost.
-///
-/// A run fails if it found a fault, and also if it observed too little to prove anything.
 import Client
 import ClusterTools
 import JSON
 
+/// What the rounds of a freshness drill saw: counts, latencies, and every miss and ghost.
+///
+/// A run fails if it found a fault, and also if it observed too little to prove anything.
 public struct FreshnessReport: Hashable, Sendable {
     /// The largest share of rounds that may have an unknown outcome. Beyond it the run has shown too little.
     private static let unknownShareMax = 0.1

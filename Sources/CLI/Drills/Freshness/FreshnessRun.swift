@@ -1,12 +1,12 @@
-/// Checks freshness: a recall through one node at once sees what was stored, changed or deleted through another.
-///
-/// It works on real processes in a drill and on in-process nodes in a test. It first waits until every node takes all
-/// kinds of commands, with vectors, so that a cluster that is still starting raises no false alarm.
 import Client
 import ClusterTools
 import JSON
 import Posix
 
+/// Checks freshness: a recall through one node at once sees what was stored, changed or deleted through another.
+///
+/// It works on real processes in a drill and on in-process nodes in a test. It first waits until every node takes all
+/// kinds of commands, with vectors, so that a cluster that is still starting raises no false alarm.
 public struct FreshnessRun: Sendable {
     public struct Options: Hashable, Sendable {
         public var rounds: Int

@@ -1,6 +1,6 @@
-/// Texts that resemble each other: a small vocabulary by topics, and in each text one word that stands nowhere else.
-///
-/// That word must be unique, because it is how the drill tells what a recall has to find from what it must not.
+// Texts that resemble each other: a small vocabulary by topics, and in each text one word that stands nowhere else.
+//
+// That word must be unique, because it is how the drill tells what a recall has to find from what it must not.
 
 /// What a memory says.
 struct FreshnessText: Hashable, Sendable {

@@ -2,7 +2,6 @@
 ///
 /// Buckets are exact below 256 and at most 1/128 wide relative to their value above, so a quantile is off by less than
 /// 0.8 %.
-
 struct LatencyHistogram: Sendable {
     /// Sub-buckets of every power of two.
     private static let stepsPerOctave = 128

@@ -1,9 +1,9 @@
-/// One closed-loop client: a connection, one request under way, and what came of them.
-///
-/// The client is confined to one event loop. It never retries, so every failed request shows in the report.
 import Client
 import NIOCore
 
+/// One closed-loop client: a connection, one request under way, and what came of them.
+///
+/// The client is confined to one event loop. It never retries, so every failed request shows in the report.
 final class LoadClient {
     /// What all clients of a run share; on the same event loop.
     final class Run {

@@ -1,7 +1,3 @@
-/// Runs closed-loop clients against a cluster and reports what they saw.
-///
-/// All clients share one event loop, because the loader runs on the cores it measures. A run looks up ids, connects all
-/// clients and warms up before it counts anything.
 import Client
 import ClusterTools
 import JSON
@@ -9,6 +5,10 @@ import NIOCore
 import NIOPosix
 import Posix
 
+/// Runs closed-loop clients against a cluster and reports what they saw.
+///
+/// All clients share one event loop, because the loader runs on the cores it measures. A run looks up ids, connects all
+/// clients and warms up before it counts anything.
 public enum LoadGenerator {
     /// - Returns: the counts and quantiles of the measured time; for a fill, of the whole fill.
     /// - Throws: an option out of its limits, a node that cannot be reached, or a run in which nothing succeeded.

@@ -1,4 +1,5 @@
-/// What a load run is asked to do.
+// What a load run is asked to do.
+
 import Client
 import ClusterTools
 import Posix

@@ -1,8 +1,8 @@
+import JSON
+
 /// What a load run saw.
 ///
 /// Its JSON has the same shape as that of the etcd loader, so that the two can be compared.
-import JSON
-
 public struct LoadReport: Hashable, Sendable {
     public var operation: LoadOperation
     public var clients: Int

@@ -1,7 +1,8 @@
-/// Makes the requests of a load run: the same seed gives every client the same sequence.
-///
-/// The loader shares its cores with what it measures and has to be cheap, so heads are built once and bodies are
-/// appended to them.
+// Makes the requests of a load run: the same seed gives every client the same sequence.
+//
+// The loader shares its cores with what it measures and has to be cheap, so heads are built once and bodies are
+// appended to them.
+
 import Client
 import NIOCore
 

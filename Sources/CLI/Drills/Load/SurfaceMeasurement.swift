@@ -1,13 +1,13 @@
-/// How long each kind of request takes on a store of a given size: one client, one request at a time, against real
-/// nodes.
-///
-/// The kinds and budgets are those that v0.6.3 publishes for its in-process calls; here each is an HTTP request, and
-/// each read is linearizable. The measurement writes its own data, so do not run it on a cluster that is in use.
 import Client
 import ClusterTools
 import JSON
 import Posix
 
+/// How long each kind of request takes on a store of a given size: one client, one request at a time, against real
+/// nodes.
+///
+/// The kinds and budgets are those that v0.6.3 publishes for its in-process calls; here each is an HTTP request, and
+/// each read is linearizable. The measurement writes its own data, so do not run it on a cluster that is in use.
 public struct SurfaceMeasurement: Sendable {
     public struct Row: Sendable {
         public var name: String

@@ -1,9 +1,9 @@
-/// A write that a node said is done: from then on it may never be missing.
-///
-/// The record holds what is needed to check that later, and to send the same request again.
 import Client
 import ClusterTools
 
+/// A write that a node said is done: from then on it may never be missing.
+///
+/// The record holds what is needed to check that later, and to send the same request again.
 public struct AcknowledgedMemory: Hashable, Sendable {
     public var id: String
     public var namespace: String

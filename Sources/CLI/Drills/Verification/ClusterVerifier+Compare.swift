@@ -1,9 +1,9 @@
-/// The comparisons themselves, without any I/O.
-///
-/// They define when a write counts as lost, changed or duplicated.
 import Client
 import ClusterTools
 
+/// The comparisons themselves, without any I/O.
+///
+/// They define when a write counts as lost, changed or duplicated.
 extension ClusterVerifier {
     /// One acknowledged memory against what a node has under its id.
     static func compare(

@@ -1,12 +1,12 @@
-/// Checks every node against what was acknowledged, through its public API only.
-///
-/// The demo and the drills use it to show that nothing was lost, changed or applied twice, and that all states are
-/// equal. It never writes, and uses stale reads so that each node answers from its own state.
 import Client
 import ClusterTools
 import JSON
 import Posix
 
+/// Checks every node against what was acknowledged, through its public API only.
+///
+/// The demo and the drills use it to show that nothing was lost, changed or applied twice, and that all states are
+/// equal. It never writes, and uses stale reads so that each node answers from its own state.
 public struct ClusterVerifier: Sendable {
     /// Rows of one page of a listing; what the contract allows at most.
     private static let pageRows = 1000

@@ -1,9 +1,9 @@
-/// What a check of all nodes against the acknowledged writes found.
-///
-/// A single violation fails the check.
 import Client
 import ClusterTools
 
+/// What a check of all nodes against the acknowledged writes found.
+///
+/// A single violation fails the check.
 public struct VerificationReport: Hashable, Sendable {
     public enum Violation: Hashable, Sendable, CustomStringConvertible {
         /// An acknowledged memory is not on a node.

@@ -1,10 +1,10 @@
-/// What was written, what was acknowledged, and when, by any number of writers at once.
-///
-/// Verification starts from this record, so a write counts as acknowledged only once a node has said so.
 import Client
 import ClusterTools
 import Synchronization
 
+/// What was written, what was acknowledged, and when, by any number of writers at once.
+///
+/// Verification starts from this record, so a write counts as acknowledged only once a node has said so.
 public final class WriteLedger: Sendable {
     private struct State {
         var acknowledged: [AcknowledgedMemory] = []

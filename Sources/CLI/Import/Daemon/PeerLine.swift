@@ -1,4 +1,3 @@
-/// The requests of `mneme sync-daemon` to one node of v0.6.3, which may hear any of them twice.
 import Client
 import ClusterTools
 import NIOCore
@@ -6,6 +5,7 @@ import NIOPosix
 import Posix
 import TLS
 
+/// The requests of `mneme sync-daemon` to one node of v0.6.3, which may hear any of them twice.
 struct PeerLine: Sendable {
     /// As patient as v0.6.3.
     private static let timeoutMilliseconds: Int64 = 30_000

@@ -1,12 +1,12 @@
-/// Carries a change of title or namespace to a node of v0.6.3, which ignores such a row while it has the old one.
-///
-/// The old row is deleted and the new one sent, followed by the links that the deletion removed. The peer's row is
-/// never deleted if it is newer than ours or already has the same name.
 import Client
 import ClusterTools
 import JSON
 import Posix
 
+/// Carries a change of title or namespace to a node of v0.6.3, which ignores such a row while it has the old one.
+///
+/// The old row is deleted and the new one sent, followed by the links that the deletion removed. The peer's row is
+/// never deleted if it is newer than ours or already has the same name.
 struct PeerRename {
     let connection: PeerLine
     let delivery: RowDelivery

@@ -1,12 +1,12 @@
-/// Brings the cluster and one node of v0.6.3 to the same rows: first what the peer has, then what the cluster has.
-///
-/// A row is never sent back to where it came from. A row that one side refuses is reported once and tried again after a
-/// restart.
 import Client
 import ClusterTools
 import JSON
 import Posix
 
+/// Brings the cluster and one node of v0.6.3 to the same rows: first what the peer has, then what the cluster has.
+///
+/// A row is never sent back to where it came from. A row that one side refuses is reported once and tried again after a
+/// restart.
 struct PeerSync {
     struct Result: Sendable {
         var pulled = 0

@@ -1,11 +1,11 @@
-/// `mneme sync-daemon`: keeps a cluster and nodes of v0.6.3 at the same rows, through the public routes of both.
-///
-/// Each peer has its own loop, so a slow or failing peer neither delays the others nor ends the daemon.
 import Client
 import ClusterTools
 import Posix
 import TLS
 
+/// `mneme sync-daemon`: keeps a cluster and nodes of v0.6.3 at the same rows, through the public routes of both.
+///
+/// Each peer has its own loop, so a slow or failing peer neither delays the others nor ends the daemon.
 public struct SyncDaemon: Sendable {
     public struct Options: Sendable {
         public var peers: [SyncPeer]

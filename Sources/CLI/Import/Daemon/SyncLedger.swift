@@ -1,11 +1,11 @@
+import ClusterTools
+import Posix
+
 /// The state file that records which version of each memory was exchanged, so that a restart sends nothing twice.
 ///
 /// It holds no times: a row is new if its version is not recorded, whatever any clock says. That also keeps a deleted
 /// row from coming back, since the other side's copy is already known. Progress is kept per cluster and peer address. A
 /// row is recorded only after its receiver has answered, or a crash could lose it.
-import ClusterTools
-import Posix
-
 actor SyncLedger {
     /// Whose version of a memory is meant.
     enum Side {

@@ -1,10 +1,10 @@
-/// Base address of a node of v0.6.3, as `--peers` names it.
-///
-/// Progress is saved under the text of the address. Host names are not resolved here.
 import Client
 import ClusterTools
 import Posix
 
+/// Base address of a node of v0.6.3, as `--peers` names it.
+///
+/// Progress is saved under the text of the address. Host names are not resolved here.
 public struct SyncPeer: Hashable, Sendable, CustomStringConvertible {
     /// The address with scheme and host in lower case and no trailing slash, so that one peer has one name.
     public let description: String

@@ -1,12 +1,12 @@
-/// `mneme sync`: brings a cluster and a database file of v0.6.3 to the same rows, one way or both.
-///
-/// Everything that the file needs is fetched before the file is changed. It receives what the cluster had at the start,
-/// so that its own rows are never written back into it.
 import Client
 import ClusterTools
 import JSON
 import Posix
 
+/// `mneme sync`: brings a cluster and a database file of v0.6.3 to the same rows, one way or both.
+///
+/// Everything that the file needs is fetched before the file is changed. It receives what the cluster had at the start,
+/// so that its own rows are never written back into it.
 public struct FileSync: Sendable {
     public enum Direction: String, Sendable {
         case pull

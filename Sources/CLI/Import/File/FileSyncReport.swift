@@ -1,6 +1,6 @@
-/// What `mneme sync` did or would do, in the words of v0.6.3.
 import JSON
 
+/// What `mneme sync` did or would do, in the words of v0.6.3.
 public struct FileSyncReport: Sendable {
     enum Outcome: Sendable {
         /// Rows that were looked at, not rows that changed.

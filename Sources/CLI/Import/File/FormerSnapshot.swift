@@ -1,12 +1,12 @@
-/// Writes an export as a database file of schema 16, which v0.6.3 and any tool for SQLite open.
-///
-/// The lists for which that schema has no place are kept as JSON in the table `mneme_rows`. v0.6.3 does not look at it,
-/// and `DatabaseImportSource` reads it.
 import ClusterTools
 import Foundation
 import JSON
 import Posix
 
+/// Writes an export as a database file of schema 16, which v0.6.3 and any tool for SQLite open.
+///
+/// The lists for which that schema has no place are kept as JSON in the table `mneme_rows`. v0.6.3 does not look at it,
+/// and `DatabaseImportSource` reads it.
 public enum FormerSnapshot {
     /// - Parameter path: a file that is missing or empty. It is made readable for its owner alone, and is not synced.
     public static func write(_ export: JSONValue, to path: String) throws(ToolError) {

@@ -1,10 +1,10 @@
-/// A minimal connection to a SQLite file, with its prepared statements.
-///
-/// It is not thread-safe, so its owner must serialise access.
 import CSQLite
 import ClusterTools
 import Posix
 
+/// A minimal connection to a SQLite file, with its prepared statements.
+///
+/// It is not thread-safe, so its owner must serialise access.
 final class SQLiteFile {
     enum Value {
         case integer(Int64)

@@ -1,12 +1,12 @@
-/// Brings rows to a store that answers like `POST /api/v1/sync/push`, and finds out which ones it will not take.
-///
-/// When a push is refused, the offending row is searched for, so that it does not hold back the others. A failure of
-/// the store itself must not be blamed on a row.
 import Client
 import ClusterTools
 import JSON
 import Posix
 
+/// Brings rows to a store that answers like `POST /api/v1/sync/push`, and finds out which ones it will not take.
+///
+/// When a push is refused, the offending row is searched for, so that it does not hold back the others. A failure of
+/// the store itself must not be blamed on a row.
 struct RowDelivery {
     typealias Post = (_ body: [UInt8]) async throws(ToolError) -> HTTPResponse
     struct Refusal: Sendable {

@@ -1,13 +1,13 @@
-/// All rows of a store that changed after a time, page by page, through `GET /api/v1/sync/since`.
-///
-/// v0.6.3 may end a page among rows with the same time stamp and never show the rest. The last time of a full page is
-/// therefore requested again, with a larger page if all its rows share that time. Paging must always advance, and must
-/// report any rows it has to skip.
 import Client
 import ClusterTools
 import JSON
 import Posix
 
+/// All rows of a store that changed after a time, page by page, through `GET /api/v1/sync/since`.
+///
+/// v0.6.3 may end a page among rows with the same time stamp and never show the rest. The last time of a full page is
+/// therefore requested again, with a larger page if all its rows share that time. Paging must always advance, and must
+/// report any rows it has to skip.
 struct RowPages {
     typealias Ask = (_ target: String) async throws(ToolError) -> JSONValue
     /// More a v0.6.3 node does not give.

@@ -1,14 +1,9 @@
+import Glibc
+import TextFormats
+
 /// The times of rows, as v0.6.3 writes them: RFC 3339, compared as text there and as instants here.
 ///
 /// Every digit of the fraction is kept, because two versions of a row may differ only there.
-import TextFormats
-
-#if canImport(Glibc)
-import Glibc
-#elseif canImport(Darwin)
-import Darwin
-#endif
-
 enum RowTime {
     /// - Returns: nanoseconds since 1970; nil for a text that is no such time, or far from all that clocks show.
     static func nanoseconds(_ text: String) -> Int64? {

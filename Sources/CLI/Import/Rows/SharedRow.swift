@@ -1,8 +1,8 @@
+import JSON
+
 /// A memory on its way between this cluster and a store of v0.6.3, in the form that both read.
 ///
 /// This type defines when two rows are the same memory and the same version. Validation is left to the receiver.
-import JSON
-
 struct SharedRow: Sendable {
     private static let keys = [
         "id", "tier", "namespace", "title", "content", "tags", "priority", "confidence", "source", "access_count",

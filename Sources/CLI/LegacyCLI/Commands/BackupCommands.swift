@@ -20,13 +20,15 @@ enum BackupCommands {
             .option("keep", nil, .unsigned, or: "48", help: "Remove all snapshots but so many newest; 0 keeps all"),
         ]
     ) { call in
-        let (store, directory) = (try await call.store(), call.text("to"))
+        let store = try await call.store()
+        let directory = call.text("to")
         try Files.makeDirectories(directory)
         // Backups into one directory take turns, so a draft that is found there was left by one that was interrupted.
         let lock = try Files.opened(directory, O_RDONLY)
         defer { close(lock) }
         while flock(lock, LOCK_EX | LOCK_NB) != 0, errno == EWOULDBLOCK { try await Task.sleep(for: .milliseconds(20)) }
-        let (name, createdAt) = ("\(prefix)\(Now.stamp).db", Now.text)
+        let name = "\(prefix)\(Now.stamp).db"
+        let createdAt = Now.text
         let (path, draft) = (joined(directory, name), joined(directory, ".\(prefix)draft"))
         guard !Files.exists(path) else {
             throw ToolError("refusing to overwrite existing snapshot \(path); run this again in a second")

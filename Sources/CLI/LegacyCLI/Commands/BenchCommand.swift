@@ -130,7 +130,8 @@ private struct Workload {
 
     private static func percentile(_ share: Double, _ sorted: [Double]) -> Double {
         let rank = share * Double(sorted.count - 1)
-        let (low, high) = (sorted[Int(rank)], sorted[Int(rank.rounded(.up))])
+        let low = sorted[Int(rank)]
+        let high = sorted[Int(rank.rounded(.up))]
         return low + (high - low) * (rank - rank.rounded(.down))
     }
 
@@ -176,7 +177,9 @@ private struct Workload {
 
     /// Stars of four links and chains of five.
     private func fill() async throws {
-        var (memories, links, now) = ([JSONValue](), [JSONValue](), JSONValue.string(Now.text))
+        var memories = [JSONValue]()
+        var links = [JSONValue]()
+        var now = JSONValue.string(Now.text)
         for source in 0..<Self.sources {
             for (kind, count) in [("star", 4), ("chain", 5)] {
                 for place in 0...count {

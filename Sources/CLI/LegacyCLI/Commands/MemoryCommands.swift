@@ -132,7 +132,8 @@ enum MemoryCommands {
         guard !target.allSatisfy(\.isWhitespace) else { throw ToolError("namespace cannot be empty") }
         let result = try await store.tool("promote", ["id": .string(id), "to_namespace": .string(target)])
         if tellsOfWaiting(result, "promote", memory, call) { return }
-        let (source, clone) = (MemoryText.shortID(id), MemoryText.shortID(result.string("clone_id")))
+        let source = MemoryText.shortID(id)
+        let clone = MemoryText.shortID(result.string("clone_id"))
         call.answer(result, or: "promoted (vertical): \(source) → \(target) (clone: \(clone))")
     }
 
@@ -161,7 +162,9 @@ enum MemoryCommands {
         "resolve", "Settle a contradiction: one memory supersedes the other, which sinks to the lowest rank",
         [.argument("winner-id", help: "Whole id of the one that holds"), .argument("loser-id", help: "Of the other")]
     ) { call in
-        let (store, winnerID, loserID) = (try await call.store(), call.text("winner-id"), call.text("loser-id"))
+        let store = try await call.store()
+        let winnerID = call.text("winner-id")
+        let loserID = call.text("loser-id")
         try await store.send("POST", "/api/v1/links", edge(winnerID, "supersedes", loserID))
         try await store.send("PUT", StoreLink.path("memories", loserID), ["confidence": 0.1, "priority": 1])
         // Only a recall counts as a use. Its bounds leave no memory but the winner.

@@ -1,4 +1,3 @@
-/// Commands that stay: the server of a database, an agent's session, and the sync with other servers.
 import Client
 import ClusterTools
 import Foundation
@@ -7,6 +6,7 @@ import MCP
 import MCPRelay
 import Posix
 
+/// Commands that stay: the server of a database, an agent's session, and the sync with other servers.
 enum ServerCommands {
     static let mcp = Subcommand(
         "mcp", "Give an agent its memory by MCP on standard input and output",

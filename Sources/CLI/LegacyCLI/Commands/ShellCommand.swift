@@ -1,10 +1,10 @@
-/// A prompt at which one looks around in the store. No error ends it.
 import Client
 import ClusterTools
 import Foundation
 import JSON
 import Posix
 
+/// A prompt at which one looks around in the store. No error ends it.
 struct ShellCommand {
     static let row = Subcommand("shell", "Look around at a prompt") { call in
         let shell = ShellCommand(call: call, store: try await call.store())

@@ -34,7 +34,8 @@ enum TransferCommands {
             guard let key = memoryKeys.first(where: { memory[$0]?.isNull ?? true }) else { continue }
             throw ToolError("missing field `\(key)` in memories[\(place)]; nothing was imported")
         }
-        let (store, isTrusted) = (try await call.store(), call.flag("trust-source"))
+        let store = try await call.store()
+        let isTrusted = call.flag("trust-source")
         var restamped = 0
         for place in memories.indices where !isTrusted {
             var metadata = memories[place]["metadata"].flatMap { $0.objectValue == nil ? nil : $0 } ?? [:]
@@ -93,7 +94,8 @@ enum TransferCommands {
         }
         let report = try await store.take(["memories": .array(memories)])
         for line in report.errors { Console.error("warning: \(line)") }
-        let (skipped, errors) = (long.count - kept.count, kept.count - report.memories)
+        let skipped = long.count - kept.count
+        let errors = kept.count - report.memories
         call.answer(
             facts.adding("errors", .count(errors)).adding("imported", .count(report.memories)).adding(
                 "skipped", .count(skipped)),

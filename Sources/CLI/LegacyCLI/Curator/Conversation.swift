@@ -1,9 +1,9 @@
-/// Conversations as Claude, ChatGPT and Slack export them, and the title and content that a memory gets of one.
 import ClusterTools
 import JSON
 import Posix
 import TextFormats
 
+/// Conversations as Claude, ChatGPT and Slack export them, and the title and content that a memory gets of one.
 struct Conversation {
     typealias Message = (role: String, text: String)
     private static let titleBytesMax = 100
@@ -41,7 +41,8 @@ struct Conversation {
 
     /// Conversations of one title would replace each other, so the later ones get a number.
     static func withOwnTitles(_ conversations: [Conversation]) -> [Conversation] {
-        var (taken, numbers) = (Set<String>(), [String: Int]())
+        var taken = Set<String>()
+        var numbers = [String: Int]()
         return conversations.map { original in
             var conversation = original
             while !taken.insert(conversation.title).inserted {

@@ -94,7 +94,8 @@ struct Curator: Sendable {
             try await model.contradict([row, other])
         {
             let ids = Set(metadata.texts("confirmed_contradictions") + [other.string("id")])
-            (metadata, isContradicted) = (metadata.adding("confirmed_contradictions", .strings(ids.sorted())), true)
+            metadata = metadata.adding("confirmed_contradictions", .strings(ids.sorted()))
+            isContradicted = true
         }
         var annotated = row
         if !isDryRun {
@@ -167,7 +168,8 @@ struct Curator: Sendable {
         let words = rows.map { row in
             Set(row.string("content").lowercased().split { !$0.isLetter && !$0.isNumber }.filter { $0.utf8.count >= 3 })
         }
-        var (used, clusters) = (Set<Int>(), [[JSONValue]]())
+        var used = Set<Int>()
+        var clusters = [[JSONValue]]()
         for seed in rows.indices where !used.contains(seed) && !words[seed].isEmpty {
             let others = rows.indices.dropFirst(seed + 1).filter { other in
                 guard !used.contains(other), rows[other]["namespace"] == rows[seed]["namespace"] else { return false }
@@ -198,8 +200,17 @@ struct CuratorReport: Sendable {
     let startedAt = Now.text
     private let start = ContinuousClock.now
     private var (completedAt, milliseconds) = ("", Int64(0))
-    var (scanned, eligible, tagged, contradictions, attempted, skipped) = (0, 0, 0, 0, 0, 0)
-    var (clusters, consolidated, forgotten, adjusted, logged) = (0, 0, 0, 0, 0)
+    var scanned = 0
+    var eligible = 0
+    var tagged = 0
+    var contradictions = 0
+    var attempted = 0
+    var skipped = 0
+    var clusters = 0
+    var consolidated = 0
+    var forgotten = 0
+    var adjusted = 0
+    var logged = 0
     var errors: [String] = []
     var passErrors: [String] = []
 

@@ -1,13 +1,13 @@
-/// Puts other data in the place of a database's, and keeps the former under another name.
-///
-/// A snapshot is loaded into a node of its own first, so a restore that fails or is interrupted then changes nothing.
-/// Its data waits as `data.next` while the old leaves; whoever opens the database next finishes what was begun.
 import Client
 import ClusterTools
 import Foundation
 import PersonalNode
 import Posix
 
+/// Puts other data in the place of a database's, and keeps the former under another name.
+///
+/// A snapshot is loaded into a node of its own first, so a restore that fails or is interrupted then changes nothing.
+/// Its data waits as `data.next` while the old leaves; whoever opens the database next finishes what was begun.
 extension Database {
     /// - Returns: the database that now holds what was here; nil when there was none.
     func restore(from snapshot: String, _ options: ClientOptions) async throws -> String? {
@@ -97,7 +97,8 @@ extension Database {
 
     private func moveAside(as reason: String, keepsFile: Bool = false) throws(ToolError) -> String {
         let stem = URL(fileURLWithPath: path).deletingPathExtension().path + ".\(reason)-\(Now.stamp)"
-        var (target, number) = (stem + ".db", 1)
+        var target = stem + ".db"
+        var number = 1
         while Files.exists(target) || Files.exists(target + Self.suffix) {
             number += 1
             target = "\(stem)-\(number).db"

@@ -1,9 +1,3 @@
-/// What `--db FILE` stands for: a store of its own in the directory `FILE.mneme`, with a node that starts and ends by
-/// itself.
-///
-/// A file of v0.6.3 is imported once and never written. Where there is no file, a plate is put in its place: a few lines
-/// of text, so that a copy of it cannot pass for an empty database. `FILE.mneme/source` is written last when a store is
-/// set up, so a setup that was cut off is repeated. Setting up and restoring take turns by `FILE.mneme/setup.lock`.
 import Client
 import ClusterTools
 import Foundation
@@ -12,6 +6,12 @@ import MCPRelay
 import PersonalNode
 import Posix
 
+/// What `--db FILE` stands for: a store of its own in the directory `FILE.mneme`, with a node that starts and ends by
+/// itself.
+///
+/// A file of v0.6.3 is imported once and never written. Where there is no file, a plate is put in its place: a few lines
+/// of text, so that a copy of it cannot pass for an empty database. `FILE.mneme/source` is written last when a store is
+/// set up, so a setup that was cut off is repeated. Setting up and restoring take turns by `FILE.mneme/setup.lock`.
 struct Database: Sendable {
     static let suffix = ".mneme"
     static let syncStateName = "mneme-sync.state"
@@ -44,7 +44,9 @@ struct Database: Sendable {
         guard Files.status(name).map({ $0.st_mode & S_IFMT == S_IFREG }) ?? !name.hasSuffix("/") else {
             throw ToolError("failed to open database \(name): it is no file; name one, as in --db ai-memory.db")
         }
-        (self.name, self.settings, self.personal) = (name, settings, personal)
+        self.name = name
+        self.settings = settings
+        self.personal = personal
         path = Files.real(name) ?? parent + "/" + Files.name(name)
     }
 
@@ -213,7 +215,8 @@ extension Database {
                     + "To go back to an earlier state, use `ai-memory backup` and `restore`")
         }
         if isPlate || digest == source.digest { return try noteSource() }
-        let (file, command) = (Files.quoted(name), "ai-memory --db \(Files.quoted(name))")
+        let file = Files.quoted(name)
+        let command = "ai-memory --db \(Files.quoted(name))"
         Console.error(
             """
             warning: another program has changed \(name), and its changes are not in the store.
@@ -224,7 +227,8 @@ extension Database {
 
     /// The store of a file that has got this name in its directory, if the store has yet to follow.
     private func renamedStore() throws(ToolError) -> PersonalDirectory? {
-        let (parent, stamp) = (Files.parent(path), self.stamp)
+        let parent = Files.parent(path)
+        let stamp = self.stamp
         guard !stamp.isEmpty, Source(at: sourcePath)?.stamp != stamp, access(parent, R_OK) == 0 else { return nil }
         for entry in try Files.names(in: parent) where entry.hasSuffix(Self.suffix) {
             let other = parent + "/" + entry

@@ -1,10 +1,10 @@
-/// The few things that commands do to files, with errors that name the file.
 import COpenSSL
 import ClusterTools
 import Foundation
 import Posix
 import TextFormats
 
+/// The few things that commands do to files, with errors that name the file.
 enum Files {
     static func status(_ path: String) -> stat? {
         var status = stat()

@@ -29,7 +29,9 @@ struct StoreLink: Sendable {
         // An export is one answer, and a lone node has no other to which a slow request could go.
         options.limits.responseBytesMax = 1 << 30
         if endpoints.count == 1 { options.attemptTimeoutMilliseconds = options.callTimeoutMilliseconds }
-        (self.endpoints, self.options, self.node) = (endpoints, options, node)
+        self.endpoints = endpoints
+        self.options = options
+        self.node = node
         client = MemoryClient(endpoints: endpoints, options: options)
     }
 
@@ -78,7 +80,8 @@ struct StoreLink: Sendable {
     func rows(
         _ path: String, _ key: String, _ query: [(String, String?)] = [], limit: Int, offset: Int = 0
     ) async throws -> [JSONValue] {
-        var (rows, cursor) = ([JSONValue](), "")
+        var rows = [JSONValue]()
+        var cursor = ""
         while rows.count < limit {
             let wanted = min(limit - rows.count, Self.pageRowsMax)
             // Only the first page can begin with a cursor.

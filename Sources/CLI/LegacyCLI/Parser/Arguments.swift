@@ -1,7 +1,6 @@
 /// Reads a command line by the grammar of v0.6.3, and words its complaints as scripts know them.
 ///
 /// Options of the program stand anywhere; `-n x`, `-nx`, `-n=x`, `--namespace x` and `--namespace=x` are the same.
-
 struct Arguments: Sendable {
     enum Request: Sendable { case run, help, version }
 
@@ -14,7 +13,8 @@ struct Arguments: Sendable {
     /// - Throws: a failure with the exit code for wrong usage.
     init(_ words: [String], program: Subcommand) throws(CommandFailure) {
         route = Route(rows: [program])
-        var (rest, takesOptions) = (words[...], true)
+        var rest = words[...]
+        var takesOptions = true
         while request == .run, let word = rest.popFirst() {
             if takesOptions, word == "--" {
                 takesOptions = false
@@ -57,7 +57,8 @@ struct Arguments: Sendable {
         let scalars = word.unicodeScalars.dropFirst()
         let isLong = scalars.first == "-"
         let head = isLong ? scalars.dropFirst().prefix { $0 != "=" } : scalars.prefix(1)
-        let (name, tail) = (String(head), scalars[head.endIndex...])
+        let name = String(head)
+        let tail = scalars[head.endIndex...]
         if word == "--help" || word == "-h" { request = .help }
         if word == "--version" || word == "-V", route.rows.count == 1 { request = .version }
         guard request == .run else { return }

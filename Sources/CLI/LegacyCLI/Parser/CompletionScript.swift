@@ -2,7 +2,6 @@
 ///
 /// All five work alike: they walk the words typed so far to find the command, and offer what may follow it. Where
 /// nothing fits, the shell offers files.
-
 enum CompletionScript: String, CaseIterable {
     case bash, elvish, fish, powershell, zsh
 

@@ -1,5 +1,4 @@
 /// What `--help` and `man` print.
-
 struct HelpText {
     private typealias Section = (title: String, entries: [(term: String, text: String)])
     /// With less room than this beside the terms, their texts go below them.

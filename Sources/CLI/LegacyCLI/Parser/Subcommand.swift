@@ -1,7 +1,6 @@
 /// One command as a row: its name, its parameters and its handler.
 ///
 /// The parser, the help, the manual page and the completions all read these rows, so they cannot disagree.
-
 struct Subcommand: Sendable {
     typealias Handler = @Sendable (Call) async throws -> Void
 
@@ -13,7 +12,10 @@ struct Subcommand: Sendable {
     var handler: Handler?
 
     init(_ name: String, _ summary: String, _ parameters: [Parameter] = [], _ handler: @escaping Handler) {
-        (self.name, self.summary, self.parameters, self.handler) = (name, summary, parameters, handler)
+        self.name = name
+        self.summary = summary
+        self.parameters = parameters
+        self.handler = handler
     }
 
     /// - Parameters:
@@ -21,7 +23,10 @@ struct Subcommand: Sendable {
     ///   - otherwise: runs when no action is named.
     init(_ name: String, _ summary: String, _ parameters: [Parameter] = [], actions: [Subcommand], otherwise: Handler?)
     {
-        (self.name, self.summary, self.parameters, self.actions) = (name, summary, parameters, actions)
+        self.name = name
+        self.summary = summary
+        self.parameters = parameters
+        self.actions = actions
         handler = otherwise
     }
 

@@ -1,8 +1,8 @@
-/// The width of the terminal, and tables that fit into it.
 import ClusterTools
 import Foundation
 import Posix
 
+/// The width of the terminal, and tables that fit into it.
 enum Terminal {
     /// A column that is cut keeps at least so many characters.
     private static let cellColumnsMin = 8

@@ -1,7 +1,7 @@
-/// The programs that Mneme can enter itself into: where each keeps its MCP servers, and what an entry holds.
 import Foundation
 import JSON
 
+/// The programs that Mneme can enter itself into: where each keeps its MCP servers, and what an entry holds.
 public enum AgentClient: String, CaseIterable, Sendable {
     case claude, codex, cursor, vscode
 

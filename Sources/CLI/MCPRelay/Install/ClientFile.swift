@@ -1,8 +1,8 @@
-/// A client's configuration file. Only the bytes of Mneme's entry change; comments, order and line ends stay.
 import ClusterTools
 import Foundation
 import Posix
 
+/// A client's configuration file. Only the bytes of Mneme's entry change; comments, order and line ends stay.
 public struct ClientFile {
     private let client: AgentClient
     private let path: String
@@ -71,7 +71,8 @@ public struct ClientFile {
 
     func edited(_ whole: [UInt8], _ entry: ServerEntry?) throws(ToolError) -> [UInt8] {
         let mark = whole.prefix(whole.starts(with: [0xef, 0xbb, 0xbf]) ? 3 : 0)
-        let (bytes, lineEnd) = (Array(whole.dropFirst(mark.count)), whole.contains(0x0d) ? "\r\n" : "\n")
+        let bytes = Array(whole.dropFirst(mark.count))
+        let lineEnd = whole.contains(0x0d) ? "\r\n" : "\n"
         do throws(ToolError) {
             guard !bytes.contains(0) else { throw ToolError("it is not UTF-8") }
             if client == .codex { return try mark + ServerTables(bytes, lineEnd: lineEnd).setting(entry) }

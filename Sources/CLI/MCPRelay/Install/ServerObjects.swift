@@ -1,8 +1,8 @@
-/// Edits the servers in a JSON file, which may have comments and trailing commas as editors allow them.
 import ClusterTools
 import JSON
 import Posix
 
+/// Edits the servers in a JSON file, which may have comments and trailing commas as editors allow them.
 struct ServerObjects {
     private struct Token {
         var first: Unicode.Scalar
@@ -58,7 +58,8 @@ struct ServerObjects {
 
     /// Sets the value under a path of names, and makes the objects on the way.
     private func putting(_ text: String, at path: [String], opening: Int = 0, depth: Int = 1) -> [UInt8] {
-        let (name, rest) = (path[0], Array(path.dropFirst()))
+        let name = path[0]
+        let rest = Array(path.dropFirst())
         let whole = rest.reversed().reduce(text) { "{\"\($1)\": \($0)}" }
         guard let value = member(name, ofObjectAt: opening)?.value else {
             return inserting("\"\(name)\": \(whole)", intoObjectAt: opening, depth: depth)
@@ -106,7 +107,8 @@ struct ServerObjects {
 
     /// The tokens of a member's key and value.
     private func member(_ name: String, ofObjectAt opening: Int) -> (key: Int, value: ClosedRange<Int>)? {
-        var (key, depth) = (opening + 1, 0)
+        var key = opening + 1
+        var depth = 0
         for place in key..<tokens.count {
             let first = tokens[place].first
             if depth == 0, first == "," || first == "}" {
@@ -121,7 +123,8 @@ struct ServerObjects {
 
     /// A first member changes no other line.
     private func inserting(_ member: String, intoObjectAt opening: Int, depth: Int) -> [UInt8] {
-        let (place, next) = (tokens[opening].range.upperBound, tokens[opening + 1])
+        let place = tokens[opening].range.upperBound
+        let next = tokens[opening + 1]
         var text = lineEnd + String(repeating: "  ", count: depth) + member
         if next.first != "}" {
             text += ","
@@ -132,8 +135,10 @@ struct ServerObjects {
     }
 
     private func removing(_ member: ClosedRange<Int>) -> [UInt8] {
-        let (before, after) = (tokens[member.lowerBound - 1], tokens[member.upperBound + 1])
-        var (edited, gone) = (bytes, span(member))
+        let before = tokens[member.lowerBound - 1]
+        let after = tokens[member.upperBound + 1]
+        var edited = bytes
+        var gone = span(member)
         // The line end behind a comment has to stay.
         if bytes[before.range.upperBound..<gone.lowerBound].allSatisfy(Self.isBlank) {
             gone = before.range.upperBound..<gone.upperBound

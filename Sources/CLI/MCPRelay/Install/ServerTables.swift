@@ -1,9 +1,9 @@
-/// Edits the table `mcp_servers.mneme` in a TOML file. It reads only as much of TOML as it takes to tell a header from a
-/// line inside a string or an array.
 import ClusterTools
 import Posix
 import TextFormats
 
+/// Edits the table `mcp_servers.mneme` in a TOML file. It reads only as much of TOML as it takes to tell a header from a
+/// line inside a string or an array.
 struct ServerTables {
     private static let path = "mcp_servers.\(ServerEntry.name)."
 
@@ -16,7 +16,10 @@ struct ServerTables {
     }
 
     func setting(_ entry: ServerEntry?) throws(ToolError) -> [UInt8] {
-        var (kept, table, start, place) = ([UInt8](), "", 0, Int?.none)
+        var kept = [UInt8]()
+        var table = ""
+        var start = 0
+        var place = Int?.none
         var former = FormerEntry()
         while start < bytes.count {
             let statement = bytes[start..<(try endOfStatement(at: start))]
@@ -63,7 +66,8 @@ struct ServerTables {
             return former.variables.append(statement.drop { $0 != UInt8(ascii: ".") }.dropFirst())
         }
         guard name == "env" else { return former.settings.append(statement) }
-        var (place, start) = (statement.startIndex, Int?.none)
+        var place = statement.startIndex
+        var start = Int?.none
         while place < statement.endIndex {
             switch Unicode.Scalar(bytes[place]) {
             case "\"", "'": place = try endOfString(at: place) - 1
@@ -99,7 +103,8 @@ struct ServerTables {
 
     /// A statement ends behind the first line end that is in no string, array or inline table.
     private func endOfStatement(at start: Int) throws(ToolError) -> Int {
-        var (place, depth) = (start, 0)
+        var place = start
+        var depth = 0
         while place < bytes.count {
             switch Unicode.Scalar(bytes[place]) {
             case "\n" where depth == 0: return place + 1

@@ -1,9 +1,9 @@
-/// Who did what, and the public keys by which agents prove what they wrote.
 import APICodec
 import HTTPServer
 import JSON
 import Operations
 
+/// Who did what, and the public keys by which agents prove what they wrote.
 enum AuditRoutes {
     static let all = [
         Route("GET", "/api/v2/audit", .audit, audit, terms: .consistency),
@@ -15,7 +15,8 @@ enum AuditRoutes {
 
     private static func audit(_ call: RouteCall) async throws -> APIResponse {
         _ = try call.understood(query: ["agent_id", "key", "id", "namespace", "since", "until", "before", "limit"])
-        var (asked, query) = (AuditQuery(), call.query)
+        var asked = AuditQuery()
+        var query = call.query
         (asked.agentID, asked.key) = try (query.text("agent_id"), query.text("key"))
         (asked.id, asked.namespace) = try (query.text("id"), query.text("namespace"))
         if let since = try query.time("since") { asked.sinceNanoseconds = Timestamp.parse(since) ?? .min }

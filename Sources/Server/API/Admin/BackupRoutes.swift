@@ -1,8 +1,8 @@
-/// The route that answers with a backup, byte for byte the file that `mneme backup` saves.
 import BackupFormat
 import HTTPServer
 import Operations
 
+/// The route that answers with a backup, byte for byte the file that `mneme backup` saves.
 enum BackupRoutes {
     static let all = [Route("GET", "/cluster/v1/backup", .admin, backup)]
 

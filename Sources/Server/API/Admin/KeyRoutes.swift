@@ -1,9 +1,9 @@
-/// Keys, and whether they are required. A field that is not understood is refused: it might have narrowed the key.
 import APICodec
 import HTTPServer
 import JSON
 import Operations
 
+/// Keys, and whether they are required. A field that is not understood is refused: it might have narrowed the key.
 enum KeyRoutes {
     static let all = [
         Route("GET", "/cluster/v1/keys", .admin, list),

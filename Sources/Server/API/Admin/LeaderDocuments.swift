@@ -1,8 +1,8 @@
-/// The members `elections` and `leader_state` of a node's status.
 import APICodec
 import JSON
 import Operations
 
+/// The members `elections` and `leader_state` of a node's status.
 extension LeaderReport.Election {
     var document: JSONValue {
         [

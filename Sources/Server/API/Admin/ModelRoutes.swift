@@ -1,9 +1,9 @@
-/// The cluster's embedding model: the route that changes it, and what the status says of it.
 import APICodec
 import HTTPServer
 import JSON
 import Operations
 
+/// The cluster's embedding model: the route that changes it, and what the status says of it.
 enum ModelRoutes {
     static let all = [Route("PUT", "/cluster/v1/model", .admin, use, terms: .idempotency)]
 

@@ -44,7 +44,8 @@ enum NodeRoutes {
         guard let report else { return .null }
         var parts = JSONObject()
         for part in StorageReport.Part.allCases {
-            let (bytes, budget) = (report.bytes[part, default: 0], report.budgetBytes[part, default: 0])
+            let bytes = report.bytes[part, default: 0]
+            let budget = report.budgetBytes[part, default: 0]
             let document: JSONValue = [
                 "budget_bytes": .number(budget), "budget_percent": .double(report.percent(budget)),
                 "bytes": .number(bytes), "percent": .double(report.percent(bytes)),

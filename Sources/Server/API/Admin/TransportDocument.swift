@@ -1,8 +1,8 @@
-/// The member `tls` of a node's status.
 import APICodec
 import JSON
 import Operations
 
+/// The member `tls` of a node's status.
 extension TransportReport {
     var document: JSONValue {
         let shown = certificates.map { certificate -> JSONValue in

@@ -2,7 +2,6 @@
 ///
 /// As in v0.6.3, a labelled family appears only once it has a sample. What Mneme does not measure is left out rather
 /// than given an invented value.
-
 enum CompatibleMetrics {
     /// - Parameter memories: rows now; nil leaves the gauge out.
     static func write(memories: Int?, to text: inout PrometheusText) {

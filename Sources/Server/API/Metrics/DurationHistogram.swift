@@ -1,5 +1,4 @@
 /// How long something took, counted in the buckets that all histograms of a node share.
-
 public struct DurationHistogram: Sendable {
     /// From a read in memory to the time after which a write is given up.
     static let boundsSeconds: [Double] = [

@@ -1,7 +1,6 @@
 /// The text exposition format of Prometheus, version 0.0.4.
 ///
 /// The syntax is specified at prometheus.io under "Text-based format".
-
 public struct PrometheusText: Sendable {
     public static let contentType = "text/plain; version=0.0.4; charset=utf-8"
 

@@ -1,8 +1,8 @@
+import Synchronization
+
 /// How often each route was asked, how it answered, and how long that took.
 ///
 /// There is one row per route, whatever clients send, so memory does not grow with traffic.
-import Synchronization
-
 final class RequestCounters: Sendable {
     private struct Row {
         /// Answers by first digit of the status, 1xx at index 0.

@@ -1,6 +1,6 @@
-/// Describes the routes by which agents work together: namespaces, approvals and messages.
 import Operations
 
+/// Describes the routes by which agents work together: namespaces, approvals and messages.
 enum AgentDescriptions {
     private static let level = Shape.choice(GovernancePolicy.Level.allCases.map(\.rawValue)).named("PolicyLevel")
 

@@ -1,6 +1,6 @@
-/// Describes the routes of members, registers and deliveries.
 import Operations
 
+/// Describes the routes of members, registers and deliveries.
 enum ClusterDescriptions {
     private static let priority = Shape.integer.range(0...255)
 

@@ -1,5 +1,4 @@
 /// Describes the routes of links, entities and contradictions.
-
 enum GraphDescriptions {
     private static let event = Shape.object([
         "target_id": .text, "target_namespace": .text, "title": .text, "relation": .relation,

@@ -1,6 +1,6 @@
-/// Describes the routes of keys, signers and the audit trail.
 import Operations
 
+/// Describes the routes of keys, signers and the audit trail.
 enum KeyDescriptions {
     private static let mode = Shape.choice(["open", "optional", "required"]).named("KeyMode")
 

@@ -1,6 +1,6 @@
-/// Describes the routes that store, find and remove memories.
 import Operations
 
+/// Describes the routes that store, find and remove memories.
 enum MemoryDescriptions {
     private static let change = Shape.object([
         "title?": .text, "content?": .text, "tier?": .tier, "namespace?": .text, "tags?": .texts,

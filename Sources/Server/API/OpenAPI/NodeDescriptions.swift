@@ -1,5 +1,4 @@
 /// Describes the routes by which a node shows itself.
-
 enum NodeDescriptions {
     private static let health = Shape.object([
         "status": .choice(["ok", "error"]), "service": .text, "version": .text, "embedder_ready": .flag,

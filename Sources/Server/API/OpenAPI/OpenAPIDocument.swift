@@ -1,13 +1,13 @@
-/// The OpenAPI 3.1 document of this build.
-///
-/// Methods, paths, rights and the headers of a caller's terms come from the table of routes, so they cannot differ from
-/// what the router does. The rest comes from each route's `RouteDescription`.
 import APICodec
 import HTTPServer
 import JSON
 import MCP
 import Operations
 
+/// The OpenAPI 3.1 document of this build.
+///
+/// Methods, paths, rights and the headers of a caller's terms come from the table of routes, so they cannot differ from
+/// what the router does. The rest comes from each route's `RouteDescription`.
 enum OpenAPIDocument {
     static let routes = [Route("GET", "/api/v2/openapi.json", .open, { _ in .json(200, bytes) })]
 

@@ -1,8 +1,8 @@
+import JSON
+
 /// What the OpenAPI document says of a route beyond its row in the table.
 ///
 /// A route without a description compiles and is listed with its path alone. `OpenAPITests` then names it.
-import JSON
-
 struct RouteDescription: Sendable {
     /// As `Route.label` has it.
     var label: String
@@ -24,8 +24,12 @@ struct RouteDescription: Sendable {
         _ label: String, _ name: String, _ summary: String, query: Shape = [:], body: Shape? = nil,
         answers: [Int: Shape]
     ) {
-        (self.label, self.name, self.summary) = (label, name, summary)
-        (self.query, self.body, self.answers) = (query, body, answers)
+        self.label = label
+        self.name = name
+        self.summary = summary
+        self.query = query
+        self.body = body
+        self.answers = answers
     }
 
     func with<Value>(_ part: WritableKeyPath<RouteDescription, Value>, _ value: Value) -> RouteDescription {

@@ -1,9 +1,9 @@
-/// The JSON Schema of a value, written as tersely as the value itself.
-///
-/// A dictionary literal is an object. A key that ends in `?` names a member that may be absent.
 import APICodec
 import JSON
 
+/// The JSON Schema of a value, written as tersely as the value itself.
+///
+/// A dictionary literal is an object. A key that ends in `?` names a member that may be absent.
 struct Shape: Sendable, ExpressibleByDictionaryLiteral {
     private var keywords = JSONObject()
     /// A shape with a name stands once under `components`, and becomes a type of that name in a generated client.

@@ -1,6 +1,6 @@
-/// The shapes that routes of several subjects take or give.
 import Operations
 
+/// The shapes that routes of several subjects take or give.
 extension Shape {
     static let tier = Shape.choice(["short", "mid", "long"]).named("Tier")
     static let relation = Shape.choice(Validation.relations).named("Relation")

@@ -1,6 +1,6 @@
-/// Describes export, import, and what stores of v0.6.3 exchange.
 import Operations
 
+/// Describes export, import, and what stores of v0.6.3 exchange.
 enum TransferDescriptions {
     private static let rows = Shape.list(.anyObject)
 

@@ -1,8 +1,8 @@
-/// Agents, and actions that wait for approval.
 import HTTPServer
 import JSON
 import Operations
 
+/// Agents, and actions that wait for approval.
 enum ApprovalRoutes {
     static let all = [
         Route("GET", "/api/v1/agents", .read, agents),

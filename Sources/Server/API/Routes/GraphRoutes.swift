@@ -46,7 +46,8 @@ enum GraphRoutes {
     }
 
     private static func timeline(_ call: RouteCall) async throws -> APIResponse {
-        let (query, source) = (call.query, try call.query.requiredText("source_id"))
+        let query = call.query
+        let source = try call.query.requiredText("source_id")
         let events = try await call.operations.timeline(
             of: source, since: query.time("since"), until: query.time("until", isEnd: true),
             limit: query.unsigned("limit"), call.caller)

@@ -1,9 +1,9 @@
-/// Health, capabilities, statistics and metrics, as v0.6.3 shows them.
 import APICodec
 import HTTPServer
 import JSON
 import Operations
 
+/// Health, capabilities, statistics and metrics, as v0.6.3 shows them.
 enum InfoRoutes {
     static let all = [
         Route("GET", "/api/v1/health", .open, health),

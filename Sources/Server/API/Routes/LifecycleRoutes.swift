@@ -1,9 +1,9 @@
-/// Forgetting, consolidating, collecting, and the archive.
 import APICodec
 import HTTPServer
 import JSON
 import Operations
 
+/// Forgetting, consolidating, collecting, and the archive.
 enum LifecycleRoutes {
     static let all = [
         Route("POST", "/api/v1/forget", .write, forget),
@@ -58,7 +58,8 @@ enum LifecycleRoutes {
     }
 
     private static func listArchive(_ call: RouteCall) async throws -> APIResponse {
-        let (query, cursor) = (call.query, try PageCursor.read(call.query))
+        let query = call.query
+        let cursor = try PageCursor.read(call.query)
         let page = try await call.operations.archived(
             namespace: query.text("namespace"), limit: query.unsigned("limit"), offset: query.unsigned("offset") ?? 0,
             after: cursor??.archivePosition(), call.caller)

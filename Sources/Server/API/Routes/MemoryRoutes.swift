@@ -17,7 +17,8 @@ enum MemoryRoutes {
     static let pageDefault = 20
 
     private static func list(_ call: RouteCall) async throws -> APIResponse {
-        let (query, cursor) = (call.query, try PageCursor.read(call.query))
+        let query = call.query
+        let cursor = try PageCursor.read(call.query)
         let list = try ListQuery(
             namespace: query.text("namespace"), tier: query.tier("tier"), limit: query.unsigned("limit") ?? pageDefault,
             offset: query.unsigned("offset") ?? 0, minPriority: query.integer("min_priority"),

@@ -62,7 +62,8 @@ enum TransferRoutes {
 
     /// Adds the lists that the export of v0.6.3 does not have.
     private static func addRest(of fields: BodyFields, to batch: inout ImportBatch) throws {
-        let (few, many) = (ImportBatch.memoriesMax, ImportBatch.linksMax)
+        let few = ImportBatch.memoriesMax
+        let many = ImportBatch.linksMax
         for row in try rows(fields, "archived", max: few) {
             try batch.add(
                 MemoryFields.memory(row, fillsIn: true), archivedAt: row.requiredStoredTime("archived_at"),

@@ -1,10 +1,10 @@
-/// Writes one line of the node's log for each traced request.
-///
-/// The line has the pattern of the route and never its path or query, which may hold a key or a memory's words.
 import Logging
 import Operations
 import Synchronization
 
+/// Writes one line of the node's log for each traced request.
+///
+/// The line has the pattern of the route and never its path or query, which may hold a key or a memory's words.
 public final class TraceLog: Sendable {
     /// Whoever reaches the port can ask for a line, and the log may share its disk with the store.
     static let linesPerSecondMax = 1_000

@@ -1,9 +1,9 @@
-/// A request that belongs to a trace, by the headers of W3C Trace Context.
-///
-/// Headers that are not valid are ignored, as the standard asks: tracing never makes a request fail.
 import HTTPServer
 import Operations
 
+/// A request that belongs to a trace, by the headers of W3C Trace Context.
+///
+/// Headers that are not valid are ignored, as the standard asks: tracing never makes a request fail.
 struct TracedRequest: Sendable {
     /// The standard asks that at least so much of `tracestate` be kept.
     private static let stateBytesMax = 512
@@ -23,7 +23,8 @@ extension TracedRequest {
     init?(_ headers: APIHeaders) {
         guard let value = headers["traceparent"], headers.count("traceparent") == 1 else { return nil }
         // A later version may append fields, and is read as far as version 00 goes.
-        let (known, rest) = (value.utf8.prefix(Self.parentBytes), value.utf8.dropFirst(Self.parentBytes))
+        let known = value.utf8.prefix(Self.parentBytes)
+        let rest = value.utf8.dropFirst(Self.parentBytes)
         let fields = known.split(separator: UInt8(ascii: "-"), omittingEmptySubsequences: false).map {
             String(decoding: $0, as: UTF8.self)
         }

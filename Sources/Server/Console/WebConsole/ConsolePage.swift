@@ -1,9 +1,9 @@
-/// Serves the files of the console under `/console/`.
-///
-/// They hold no data, so they need no key. All that the page shows it asks for by public routes, with its visitor's key.
 import CConsolePage
 import HTTPServer
 
+/// Serves the files of the console under `/console/`.
+///
+/// They hold no data, so they need no key. All that the page shows it asks for by public routes, with its visitor's key.
 public enum ConsolePage {
     public static let path = "/console/"
 

@@ -1,8 +1,8 @@
-/// The headers of Streamable HTTP, which repeat parts of the body for proxies, and those that Mneme adds.
 import Foundation
 import HTTPServer
 import Operations
 
+/// The headers of Streamable HTTP, which repeat parts of the body for proxies, and those that Mneme adds.
 public enum MCPHeaders {
     /// Every answer of the door has this header, so that a proxy's page is not taken for one.
     public static let outcome = "x-mneme-mcp"

@@ -1,9 +1,9 @@
+import JSON
+
 /// What the server offers, and the answers that need no store.
 ///
 /// `mneme mcp` gives these itself. Clients wait only seconds for their list of tools and never ask again, so it must not
 /// depend on a node that is starting or away.
-import JSON
-
 public struct Offer: Sendable {
     public enum Profile: String, Sendable, CaseIterable {
         /// Seven tools with their usual arguments, for little of a model's context.

@@ -1,6 +1,6 @@
-/// The two prompts of v0.6.3. They name only tools that the profile has.
 import JSON
 
+/// The two prompts of v0.6.3. They name only tools that the profile has.
 enum Prompts {
     static var list: JSONValue {
         let namespace: JSONValue = ["description": "Where to recall.", "name": "namespace", "required": false]

@@ -1,4 +1,5 @@
-/// JSON-RPC 2.0 as MCP uses it: one request or notification in, one reply out, and no batches.
+// JSON-RPC 2.0 as MCP uses it: one request or notification in, one reply out, and no batches.
+
 import JSON
 
 public struct RPCError: Error, Sendable {

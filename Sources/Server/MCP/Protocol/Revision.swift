@@ -1,6 +1,6 @@
-/// The two eras of the protocol. A request says by itself which one it belongs to, so a server keeps no sessions.
 import JSON
 
+/// The two eras of the protocol. A request says by itself which one it belongs to, so a server keeps no sessions.
 enum Revision {
     /// These open with `initialize`.
     static let withHandshake = [oldest, "2025-03-26", "2025-06-18", newestWithHandshake]

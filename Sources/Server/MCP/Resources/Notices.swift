@@ -1,6 +1,6 @@
-/// The messages of one subscription to resources, in the form of its era.
 import JSON
 
+/// The messages of one subscription to resources, in the form of its era.
 public struct Notices: Sendable {
     /// Mneme's own method, by which `mneme mcp` asks which resources changed after a position. Positions are equal on all
     /// nodes, so no notice is lost when it moves to another one.

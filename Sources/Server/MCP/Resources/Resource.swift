@@ -1,8 +1,8 @@
-/// What a `memory://` address names.
 import APICodec
 import JSON
 import Operations
 
+/// What a `memory://` address names.
 enum Resource: Hashable {
     case memory(id: String)
     case namespaces

@@ -1,7 +1,7 @@
-/// Listing, reading and watching resources, and completing namespaces. A resource reads as the tool of its subject does.
 import JSON
 import Operations
 
+/// Listing, reading and watching resources, and completing namespaces. A resource reads as the tool of its subject does.
 struct ResourceReads: Sendable {
     private static let pageMax = 500
     /// The protocol allows no more.

@@ -1,7 +1,7 @@
-/// Agents, their messages and their webhooks.
 import JSON
 import Operations
 
+/// Agents, their messages and their webhooks.
 enum AgentTools {
     /// The type has no `enum`, because clients enforce one, and every list of models is soon out of date.
     static let register = Tool(

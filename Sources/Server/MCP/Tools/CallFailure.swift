@@ -1,7 +1,7 @@
-/// Why a call failed, in words that a model can act on.
 import APICodec
 import Operations
 
+/// Why a call failed, in words that a model can act on.
 public struct CallFailure: Error, Sendable, CustomStringConvertible {
     public var description: String
     var outcome = MCPHeaders.Outcome.answered

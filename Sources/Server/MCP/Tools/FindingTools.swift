@@ -1,7 +1,7 @@
-/// Recalling, searching and listing memories.
 import JSON
 import Operations
 
+/// Recalling, searching and listing memories.
 enum FindingTools {
     private static let pageDefault = 20
     private static let pageMax = 200

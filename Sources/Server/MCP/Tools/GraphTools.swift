@@ -1,7 +1,7 @@
-/// Links, walks over them, and entities.
 import JSON
 import Operations
 
+/// Links, walks over them, and entities.
 enum GraphTools {
     private static let depthMax = 5
     private static let source = Property.text("source_id").required

@@ -1,8 +1,8 @@
-/// What the store holds and can do, and the tools that need a language model.
 import APICodec
 import JSON
 import Operations
 
+/// What the store holds and can do, and the tools that need a language model.
 enum InfoTools {
     static let stats = Tool("stats", .reads, "Count the memories by tier and namespace.") { call in
         let stats = try await call.operations.stats(call.caller).value

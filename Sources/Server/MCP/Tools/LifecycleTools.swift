@@ -1,7 +1,7 @@
-/// Forgetting, consolidating, collecting, and the archive.
 import JSON
 import Operations
 
+/// Forgetting, consolidating, collecting, and the archive.
 enum LifecycleTools {
     static let forget = Tool(
         "forget", .sweeps, "Remove every memory that meets all given conditions. Try dry_run first.",

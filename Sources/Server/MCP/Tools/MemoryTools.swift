@@ -1,7 +1,7 @@
-/// Storing, reading, changing and deleting one memory.
 import JSON
 import Operations
 
+/// Storing, reading, changing and deleting one memory.
 enum MemoryTools {
     static let store = Tool(
         "store", .replaces,

@@ -1,7 +1,7 @@
-/// Namespaces, their standards, and the actions that a policy makes wait.
 import JSON
 import Operations
 
+/// Namespaces, their standards, and the actions that a policy makes wait.
 enum NamespaceTools {
     static let taxonomy = Tool(
         "get_taxonomy", .reads, "Show the tree of namespaces with their counts, to learn where things are kept.",

@@ -1,9 +1,9 @@
-/// One argument in the schema of a tool.
-///
-/// Schemas are kept plain, with one type each and `items` on every array, because clients drop tools with anything else.
 import JSON
 import Operations
 
+/// One argument in the schema of a tool.
+///
+/// Schemas are kept plain, with one type each and `items` on every array, because clients drop tools with anything else.
 struct Property: Sendable {
     let name: String
     let type: String

@@ -1,4 +1,5 @@
-/// The two texts that a result can be: TOON, a table that costs a model few tokens, and indented JSON.
+// The two texts that a result can be: TOON, a table that costs a model few tokens, and indented JSON.
+
 import JSON
 
 enum TOONTable: String {

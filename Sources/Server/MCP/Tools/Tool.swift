@@ -1,7 +1,7 @@
-/// One row of the table of tools: what a model reads about it, and its handler. The operations check the rights.
 import JSON
 import Operations
 
+/// One row of the table of tools: what a model reads about it, and its handler. The operations check the rights.
 struct Tool: Sendable {
     /// Clients decide by this whether to ask the person first.
     enum Effect {

@@ -1,8 +1,8 @@
-/// What a handler gets. As in v0.6.3, an argument of the wrong type counts as absent.
 import APICodec
 import JSON
 import Operations
 
+/// What a handler gets. As in v0.6.3, an argument of the wrong type counts as absent.
 struct ToolCall: Sendable {
     /// No model reads more, and the answer is held in memory as a whole.
     private static let listBytesMax = 2 << 20
@@ -79,7 +79,9 @@ struct ToolCall: Sendable {
             writer.endArray()
             return writer.bytes
         }
-        var (pieces, bytes, rest) = ([[UInt8]](), 0, PinnedRows<Row>?.none)
+        var pieces = [[UInt8]]()
+        var bytes = 0
+        var rest = PinnedRows<Row>?.none
         switch page.rows {
         case .loaded(let rows): pieces = [encode(rows)]
         case .pinned(let rows): rest = rows

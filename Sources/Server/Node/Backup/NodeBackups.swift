@@ -1,7 +1,3 @@
-/// Makes the copies that this node hands out as backups, one at a time.
-///
-/// A copy is a snapshot, as a follower would get it. It goes to the node's disk first, so that SQLite's write-ahead file
-/// grows only while that disk is written, however slowly the client reads.
 import BackupFormat
 import Dispatch
 import Logging
@@ -10,6 +6,10 @@ import Operations
 import Raft
 import Synchronization
 
+/// Makes the copies that this node hands out as backups, one at a time.
+///
+/// A copy is a snapshot, as a follower would get it. It goes to the node's disk first, so that SQLite's write-ahead file
+/// grows only while that disk is written, however slowly the client reads.
 final class NodeBackups: BackupSource {
     /// One state, held twice: to be copied, and to have its tables digested where they live.
     private struct Moment: Sendable {

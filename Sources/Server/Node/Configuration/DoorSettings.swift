@@ -1,9 +1,9 @@
-/// What the flags of a node say about callers, and what the node says at its start about being open.
 import Logging
 import NIOCore
 import Operations
 import Raft
 
+/// What the flags of a node say about callers, and what the node says at its start about being open.
 extension DoorOptions {
     /// - Parameter syncFrom: IP addresses, and fingerprints as an allowlist has them.
     public init(sharedKey: String?, requiresKeys: Bool, syncFrom: [String]) throws(ServeConfiguration.Problem) {

@@ -1,10 +1,10 @@
-/// What makes a node a person's own: it listens on a Unix socket only, gives way when asked, and ends when nobody uses it.
 import Foundation
 import HTTPServer
 import Logging
 import NIOCore
 import Synchronization
 
+/// What makes a node a person's own: it listens on a Unix socket only, gives way when asked, and ends when nobody uses it.
 public final class PersonalListener: Sendable {
     private static let interval = Duration.milliseconds(250)
     private static let yearSeconds: Int64 = 365 * 86_400

@@ -1,8 +1,8 @@
-/// What the flags about connections mean.
 import HTTPServer
 import RaftTCP
 import TLS
 
+/// What the flags about connections mean.
 extension ServeFlags {
     /// A new node that is given no number takes the one in its certificate.
     public mutating func takeNumberOfCertificate() throws(ServeConfiguration.Problem) {

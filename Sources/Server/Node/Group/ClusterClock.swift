@@ -70,7 +70,8 @@ final class ClusterClock: Clock {
     }
 
     func wallNanoseconds() -> Int64 {
-        let (own, now) = (base.wallNanoseconds(), base.monotonicNanoseconds())
+        let own = base.wallNanoseconds()
+        let now = base.monotonicNanoseconds()
         let (anchor, probationEnd) = state.withLock { ($0.anchor, $0.probationEnd) }
         if let agreed = anchor?.time(at: now) { return Self.areClose(own, agreed) ? own : agreed }
         guard let previous, now < probationEnd else { return own }
@@ -141,7 +142,8 @@ final class ClusterClock: Clock {
     }
 
     func noteAgreement(_ time: AgreedTime) {
-        let (current, now) = (wallNanoseconds(), base.monotonicNanoseconds())
+        let current = wallNanoseconds()
+        let now = base.monotonicNanoseconds()
         state.withLock { state in
             defer { state.lastAgreedRound = max(state.lastAgreedRound, time.agreedRound) }
             // Every answer to this round, or to a later one that replaced it, was read between `began` and now.
@@ -179,7 +181,8 @@ final class ClusterClock: Clock {
     /// Reads both clocks, and repeats that if the process was paused in between, which would look like a jump.
     private static func read(_ base: any Clock) -> (wall: Int64, monotonic: UInt64) {
         while true {
-            let (now, own) = (base.monotonicNanoseconds(), base.wallNanoseconds())
+            let now = base.monotonicNanoseconds()
+            let own = base.wallNanoseconds()
             if base.monotonicNanoseconds() - now < second { return (own, now) }
         }
     }

@@ -1,11 +1,11 @@
-/// Has the log know where a member is now that came back at another address.
-///
-/// Whoever it dials finds out by itself. Two nodes that moved at the same time, and those that join later, learn it
-/// from the configuration. A new address is believed only after somebody has answered there.
 import Logging
 import Raft
 import RaftTCP
 
+/// Has the log know where a member is now that came back at another address.
+///
+/// Whoever it dials finds out by itself. Two nodes that moved at the same time, and those that join later, learn it
+/// from the configuration. A new address is believed only after somebody has answered there.
 struct AddressKeeper: Sendable {
     private static let pause = Duration.seconds(2)
     private static let patienceNanoseconds: UInt64 = 5_000_000_000

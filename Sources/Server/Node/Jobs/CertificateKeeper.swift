@@ -1,4 +1,3 @@
-/// Keeps a node's certificates current, and tells the log, the status and the metrics how they stand.
 import Federation
 import Foundation
 import HTTPServer
@@ -8,6 +7,7 @@ import Service
 import Synchronization
 import TLS
 
+/// Keeps a node's certificates current, and tells the log, the status and the metrics how they stand.
 final class CertificateKeeper: Sendable {
     private static let pause = Duration.milliseconds(500)
     private static let warningDays: Int64 = 30
@@ -26,7 +26,9 @@ final class CertificateKeeper: Sendable {
 
     /// Reads all files for the first time.
     init(_ configuration: ServeConfiguration, logger: Logger) throws(TLSError) {
-        let (security, node, cluster) = (configuration.security, configuration.nodeID, configuration.clusterName)
+        let security = configuration.security
+        let node = configuration.nodeID
+        let cluster = configuration.clusterName
         let nodes = try security?.openForNodes(as: node, of: cluster)
         let clients = try security?.openForClients(as: node, of: cluster)
         var federation: WatchedContext?

@@ -68,7 +68,8 @@ final class ClockKeeper: ClockSynchronization {
     }
 
     func collectionObstacle() -> String? {
-        let (time, now) = (store.agreedTime(), clock.wallNanoseconds())
+        let time = store.agreedTime()
+        let now = clock.wallNanoseconds()
         if clock.agreementAgeNanoseconds == nil, let disagreement = disagreement() { return disagreement }
         guard !time.covers(now) else { return nil }
         return "the clock shows \(Timestamp.text(nanoseconds: now)), but the last time that a majority of the clocks "

@@ -1,11 +1,11 @@
-/// Notes who has led the cluster, and what the leader says of its store, for the status of a node.
-///
-/// Consensus does not know of it. It looks at intervals, so it may miss a leader that lasts for less than one.
 import Raft
 import Service
 import StateMachine
 import Synchronization
 
+/// Notes who has led the cluster, and what the leader says of its store, for the status of a node.
+///
+/// Consensus does not know of it. It looks at intervals, so it may miss a leader that lasts for less than one.
 final class LeaderWatch: Sendable {
     static let electionsMax = 20
     private static let interval = Duration.milliseconds(100)

@@ -1,13 +1,13 @@
-/// Carries the migration of stored rows to its end: the leader proposes its steps, like any other writer, one after the
-/// other.
-///
-/// The migrator only sets the pace: half of the time is left to everybody else, and no step takes longer than a slow
-/// write. It need not know what a step does, and a new leader goes on where the log is.
 import Logging
 import Raft
 import Service
 import StateMachine
 
+/// Carries the migration of stored rows to its end: the leader proposes its steps, like any other writer, one after the
+/// other.
+///
+/// The migrator only sets the pace: half of the time is left to everybody else, and no step takes longer than a slow
+/// write. It need not know what a step does, and a new leader goes on where the log is.
 struct RowMigrator: Sendable {
     private static let rowsPerStep = 256
 

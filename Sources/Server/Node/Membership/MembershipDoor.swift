@@ -1,8 +1,8 @@
+import Raft
+
 /// The few things that changing membership needs of a node, so that the steps can be tested without one.
 ///
 /// The adapter for a real node only forwards calls; a decision made in it would escape those tests.
-import Raft
-
 protocol MembershipDoor: Sendable {
     func facts() async -> MembershipFacts
     /// Waits until this node knows everything that was committed before the call.

@@ -1,7 +1,8 @@
-/// Translates what the core knows about the members into a `MembershipView`, without asking another node.
 import Raft
 import Service
 
+/// Translates what the core knows about the members into a `MembershipView`, without asking another node.
+///
 /// What the core of a node says about the cluster at one moment.
 struct MembershipFacts: Hashable, Sendable {
     struct Progress: Hashable, Sendable {

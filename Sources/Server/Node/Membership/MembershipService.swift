@@ -1,10 +1,10 @@
+import Raft
+import Service
+
 /// Changes of membership and of leadership, asked of one node and carried out by the cluster.
 ///
 /// A change has four steps: catch up with what is committed, check the request, propose it, and wait until it is
 /// committed. A proposal is retried only if it was refused before any append; otherwise it could take effect twice.
-import Raft
-import Service
-
 struct MembershipService: ClusterService {
     let door: any MembershipDoor
     let clusterName: String

@@ -1,8 +1,9 @@
-/// Turns a plan into a `MembershipChange` for one configuration, or says why that is impossible. All waiting and
-/// sending is left to `MembershipService`.
 import Raft
 import Service
 
+/// Turns a plan into a `MembershipChange` for one configuration, or says why that is impossible. All waiting and
+/// sending is left to `MembershipService`.
+///
 /// A plan in terms of one configuration.
 struct ResolvedPlan: Hashable, Sendable {
     var change: MembershipChange

@@ -1,9 +1,9 @@
-/// The families that the alerts rest on: leadership, followers, clock, disk latency and the process itself.
 import API
 import Foundation
 import MCP
 import Service
 
+/// The families that the alerts rest on: leadership, followers, clock, disk latency and the process itself.
 enum HealthMetrics {
     static func text(_ status: NodeStatus, featureLevel: UInt16, logSyncs: DurationHistogram) -> String {
         var text = PrometheusText()

@@ -1,9 +1,9 @@
-/// The `process_` families, under the names that Prometheus' own client libraries give them.
-///
-/// What the system does not tell is left out.
 import API
 import Foundation
 
+/// The `process_` families, under the names that Prometheus' own client libraries give them.
+///
+/// What the system does not tell is left out.
 enum ProcessMetrics {
     /// It is kept, because a start time that wavers looks like a restart.
     private static let startSeconds: Double? = {

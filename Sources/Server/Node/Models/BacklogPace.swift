@@ -1,9 +1,9 @@
+import Foundation
+
 /// Lets the backlog of vectors rest while writes keep the cores busy.
 ///
 /// A low priority is not enough. It covers the computing of a vector, but every node also logs, applies and indexes it,
 /// on the lanes that writes use. The rests are bounded, so the backlog moves on under any load.
-import Foundation
-
 struct BacklogPace: Sendable {
     /// Counters that only grow; what they say is in the difference of two readings.
     struct Reading: Sendable {

@@ -1,8 +1,3 @@
-/// Gives rows their vectors after their writes were answered, and carries a change of the model to its end. The leader
-/// computes and proposes, on cores that nothing else wants; every replica stores what it proposed.
-///
-/// A memory's text may change while its vector is computed. The command therefore names the text that the vector was
-/// made from, and apply ignores the vector if the row holds another.
 import Foundation
 import Logging
 import NIOCore
@@ -11,6 +6,11 @@ import Operations
 import Raft
 import StateMachine
 
+/// Gives rows their vectors after their writes were answered, and carries a change of the model to its end. The leader
+/// computes and proposes, on cores that nothing else wants; every replica stores what it proposed.
+///
+/// A memory's text may change while its vector is computed. The command therefore names the text that the vector was
+/// made from, and apply ignores the vector if the row holds another.
 struct EmbeddingBacklog: Sendable {
     private typealias Texts = (id: String, texts: [String])
 
@@ -75,8 +75,10 @@ struct EmbeddingBacklog: Sendable {
     /// Each model has its turn in every round, so that new memories do not wait for the end of a change.
     /// - Returns: whether there may be more to do.
     private func round(_ progress: inout Progress, _ threads: NIOThreadPool) async throws -> Bool {
-        let (standing, hasPassages) = (store.modelStanding(), service.featureLevel() >= FeatureLevel.models)
-        var (isBusy, completeTags) = (false, [String]())
+        let standing = store.modelStanding()
+        let hasPassages = service.featureLevel() >= FeatureLevel.models
+        var isBusy = false
+        var completeTags = [String]()
         for embedding in models.wantedTags(standing).compactMap({ models.ready($0, in: store) }) {
             let tag = embedding.model.tag
             if progress.longRows[tag] == nil { try await lookAtAll(tag, &progress) }
@@ -126,7 +128,8 @@ struct EmbeddingBacklog: Sendable {
         var found = try await service.read { (reader) throws(StoreError) in try reader.embeddedTexts(rows: rows) }
         let hasPassages = service.featureLevel() >= FeatureLevel.models
         if !hasPassages { found = found.map { ($0.id, Array($0.texts.prefix(1))) } }
-        let (tag, portions) = (embedding.model.tag, Self.portions(of: found))
+        let tag = embedding.model.tag
+        let portions = Self.portions(of: found)
         for start in stride(from: 0, to: portions.count, by: Self.threadCount) {
             try Task.checkCancellation()
             let computed = try await withThrowingTaskGroup(of: [Computed].self) { group in
@@ -151,7 +154,8 @@ struct EmbeddingBacklog: Sendable {
 
     /// The passages of one memory stay together.
     private static func portions(of memories: [Texts]) -> [[Texts]] {
-        var (portions, count) = ([[Texts]](), portion)
+        var portions = [[Texts]]()
+        var count = portion
         for memory in memories {
             if count + memory.texts.count > portion {
                 portions.append([])
@@ -171,10 +175,8 @@ struct EmbeddingBacklog: Sendable {
     }
 
     private static func compute(_ memories: [Texts], by embedding: EmbeddingService) -> [Computed] {
-        #if canImport(Glibc)
         // On Linux this lowers the priority of this thread alone. Where it is refused, writes only get less of the cores.
         _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10)
-        #endif
         var rest = embedding.compute(memories.flatMap(\.texts))[...]
         return memories.map { memory in
             defer { rest = rest.dropFirst(memory.texts.count) }

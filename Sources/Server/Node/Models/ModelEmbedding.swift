@@ -1,12 +1,12 @@
-/// Finds and loads the embedding model, or explains why there is none.
-///
-/// If the operator named a model and it cannot be loaded, the node must not start without it.
 import Embedding
 import Foundation
 import Logging
 import Operations
 import StateMachine
 
+/// Finds and loads the embedding model, or explains why there is none.
+///
+/// If the operator named a model and it cannot be loaded, the node must not start without it.
 extension TextEmbedder: TextEmbedding {
     public var model: VectorModel { VectorModel(tag: modelTag, dimension: dimension) }
 }
@@ -58,7 +58,8 @@ public enum ModelChoice: Hashable, Sendable {
 
     /// What a node with this choice loads when the cluster asks for it.
     func files(logger: Logger, environment: [String: String] = ProcessInfo.processInfo.environment) -> ModelFiles {
-        let (choice, folders) = (resolved(in: environment), ModelFolders(environment: environment))
+        let choice = resolved(in: environment)
+        let folders = ModelFolders(environment: environment)
         guard choice != .none else { return ModelFiles(isOff: true) }
         return ModelFiles(
             tags: { KnownModel.embedders.filter { folders.isWhole($0) }.map(\.tag) },

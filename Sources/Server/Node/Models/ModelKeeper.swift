@@ -1,12 +1,12 @@
-/// Makes a running node follow the cluster's embedding model, and tells the cluster which models the node has.
-///
-/// It runs on every node. A node without any model says nothing, so it adds no entry to the log.
 import Dispatch
 import Logging
 import Raft
 import Service
 import StateMachine
 
+/// Makes a running node follow the cluster's embedding model, and tells the cluster which models the node has.
+///
+/// It runs on every node. A node without any model says nothing, so it adds no entry to the log.
 struct ModelKeeper: Sendable {
     private static let pause = Duration.milliseconds(200)
     /// Between two portions of stored vectors apply has its turn.

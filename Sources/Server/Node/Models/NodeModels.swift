@@ -1,7 +1,8 @@
-/// The embedding models that a node has loaded: the one that answers, and during a change the next one too.
-///
-/// The cluster's choice goes before the node's own. A node that cannot load the cluster's model answers by words and
-/// goes on serving, because the choice may have been made while it was down.
+// The embedding models that a node has loaded: the one that answers, and during a change the next one too.
+//
+// The cluster's choice goes before the node's own. A node that cannot load the cluster's model answers by words and
+// goes on serving, because the choice may have been made while it was down.
+
 import Embedding
 import Logging
 import Operations
@@ -51,7 +52,8 @@ final class NodeModels: Sendable {
         let former = files.formerDefaultTags.first { stored.contains($0) && files.tags().contains($0) }
         state.withLock { state in
             guard let former, !stored.contains(state.ownTag ?? "") else { return }
-            (state.ownTag, state.own) = (former, nil)
+            state.ownTag = former
+            state.own = nil
         }
         if let current = standing.current, let own = state.withLock({ $0.ownTag }), own != current {
             logger.notice("the cluster uses the embedding model \(current), which goes before this node's \(own)")

@@ -1,4 +1,5 @@
-/// Finds and loads the reranker. It changes no stored data, so every node decides for itself.
+// Finds and loads the reranker. It changes no stored data, so every node decides for itself.
+
 import Embedding
 import Foundation
 import Logging

@@ -1,7 +1,7 @@
-/// The standard output and standard error of a node. Neither can block it.
 import Foundation
 import Logging
 
+/// The standard output and standard error of a node. Neither can block it.
 public enum NodeOutput {
     private static let log = LineWriter(descriptor: STDERR_FILENO)
     private static let announcements = LineWriter(descriptor: STDOUT_FILENO)

@@ -1,9 +1,9 @@
+import Foundation
+
 /// SIGINT and SIGTERM, from the first moment of a node to its last.
 ///
 /// The kernel drops a signal for process 1 unless it has a handler (pid_namespaces(7)), so there is one at all times.
 /// One handler replaces the other in a single step; a dispatch source would ignore signals until it is registered.
-import Foundation
-
 public enum TerminationSignal {
     // Sendable: the pointer never changes, and a semaphore is made for use by several threads.
     nonisolated(unsafe) private static let arrived: UnsafeMutablePointer<sem_t> = {

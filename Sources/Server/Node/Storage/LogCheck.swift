@@ -18,7 +18,9 @@ public enum LogCheck {
             do { try check() } catch {
                 report.verdict.kind = .corrupt
                 report.verdict.message = "\(error)"
-                (report.verdict.file, report.verdict.offset, report.verdict.index) = (file, nil, nil)
+                report.verdict.file = file
+                report.verdict.offset = nil
+                report.verdict.index = nil
                 break
             }
         }

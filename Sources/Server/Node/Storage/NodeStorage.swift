@@ -79,7 +79,8 @@ struct NodeStorage: Sendable {
     }
 
     private func measure(_ gauges: NodeGauges) -> StorageReport {
-        let (log, store) = (budget.fit(LogOptions()), budget.fit(StoreOptions()))
+        let log = budget.fit(LogOptions())
+        let store = budget.fit(StoreOptions())
         let room = gauges.current.storage
         let sizes = Self.sizes(in: ["\(root)/log", "\(root)/store"])
         let free = min(Self.freeBytes(near: "\(root)/log"), Self.freeBytes(near: "\(root)/store"))
@@ -114,7 +115,8 @@ struct NodeStorage: Sendable {
         let gauges = NodeGauges(problems: problems)
         let report = measure(gauges)
         let parts = StorageReport.Part.allCases.map { part in
-            let (bytes, budget) = (report.bytes[part, default: 0], report.budgetBytes[part, default: 0])
+            let bytes = report.bytes[part, default: 0]
+            let budget = report.budgetBytes[part, default: 0]
             return "\(part.rawValue) \(bytes >> 20) of \(budget >> 20) MiB (\(report.percent(budget))%)"
         }
         logger.info("storage budget for \(report.roomBytes >> 20) MiB of room: \(parts.joined(separator: ", "))")

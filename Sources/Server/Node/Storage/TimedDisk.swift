@@ -1,7 +1,8 @@
-/// The log's disk, with a stopwatch around each sync.
-///
-/// No write is faster than a sync, so this is the first number to look at when writes are slow. It is measured here,
-/// because consensus reads no clock but the one it is given.
+// The log's disk, with a stopwatch around each sync.
+//
+// No write is faster than a sync, so this is the first number to look at when writes are slow. It is measured here,
+// because consensus reads no clock but the one it is given.
+
 import API
 import Raft
 import Synchronization

@@ -1,4 +1,4 @@
-/// Who is let in, and as whom. A surface asks once for a request; reads and apply ask again for the state that they use.
+// Who is let in, and as whom. A surface asks once for a request; reads and apply ask again for the state that they use.
 
 /// What a node's own configuration says about callers.
 public struct DoorOptions: Sendable {
@@ -77,7 +77,8 @@ extension MemoryOperations {
     private func identified(
         _ asking: Caller, by proofs: Proofs, for access: Access, _ ring: KeyRing
     ) throws(OperationError) -> Caller? {
-        var (caller, found) = (asking, [Permit]())
+        var caller = asking
+        var found = [Permit]()
         for secret in proofs.secrets {
             let hash = SHA256Digest.of(Array(secret.utf8))
             if let shared = options.door.sharedKeyHash, SHA256Digest.areEqual(shared, hash) {
@@ -89,7 +90,8 @@ extension MemoryOperations {
         // Who sends a key means to be its agent, and never falls back on the rights of the connection.
         if found.isEmpty, !proofs.hasOwnSecret {
             if access == .sync, isPeer(asking.address, proofs.fingerprint) {
-                (caller.identity, caller.rights) = (.peer, .sync)
+                caller.identity = .peer
+                caller.rights = .sync
                 return caller
             }
             let byFingerprint = proofs.fingerprint.flatMap { ring.permit(.certificate, hash: $0) }

@@ -1,4 +1,5 @@
-/// What this node has seen of callers without a valid key, since it started.
+// What this node has seen of callers without a valid key, since it started.
+
 import Synchronization
 
 public struct KeylessCaller: Sendable {
@@ -50,7 +51,8 @@ final class DoorCounts: Sendable {
     }
 
     func noteKeyless(_ caller: Caller, at nanoseconds: Int64) {
-        let (address, name) = (caller.address ?? "local", caller.saidName)
+        let address = caller.address ?? "local"
+        let name = caller.saidName
         keyless.withLock { all in
             var seen = all[address] ?? KeylessCaller(address: address)
             (seen.name, seen.lastNanoseconds) = (name ?? seen.name, nanoseconds)

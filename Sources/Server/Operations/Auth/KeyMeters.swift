@@ -1,4 +1,5 @@
-/// What each key has used of its limits on this node. A key without limits is not counted.
+// What each key has used of its limits on this node. A key without limits is not counted.
+
 import Synchronization
 
 /// An allowance that grows evenly, and holds what one second brings.
@@ -41,7 +42,8 @@ final class KeyMeters: Sendable {
     init(clock: @escaping @Sendable () -> ContinuousClock.Instant) { self.clock = clock }
 
     func ticket(for permit: Permit) throws(OperationError) -> KeyTicket? {
-        let (limits, id) = (permit.key.limits, permit.id)
+        let limits = permit.key.limits
+        let id = permit.id
         guard limits != AccessKey.Limits() else { return nil }
         let now = clock()
         let excess = meters.withLock { meters -> (limit: String, seconds: Int)? in

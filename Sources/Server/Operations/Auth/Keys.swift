@@ -132,7 +132,9 @@ extension MemoryOperations {
             let secret = Proofs.freshSecret()
             (made.secret, made.key.proof, made.key.hash) = (secret, .secret, SHA256Digest.of(Array(secret.utf8)))
         }
-        (made.key.createdNanoseconds, made.key.endNanoseconds, made.key.isRevoked) = (now().nanoseconds, .max, false)
+        made.key.createdNanoseconds = now().nanoseconds
+        made.key.endNanoseconds = .max
+        made.key.isRevoked = false
         if let seconds = input.lifeSeconds {
             guard (1...Self.keySecondsMax).contains(seconds) else {
                 throw .invalid("ttl_secs must be 1 to \(Self.keySecondsMax)")

@@ -1,6 +1,6 @@
-/// The public keys with which agents sign, and what a caller may put into metadata about who wrote.
 import JSON
 
+/// The public keys with which agents sign, and what a caller may put into metadata about who wrote.
 extension MemoryOperations {
     /// - Parameter label: tells the further keys of one agent from its first.
     /// - Returns: the name that signatures go under.

@@ -1,4 +1,5 @@
-/// A copy of the whole store at one moment, for an administrator to take away.
+// A copy of the whole store at one moment, for an administrator to take away.
+
 import BackupFormat
 
 /// The database at one moment, kept for as long as somebody holds this value.

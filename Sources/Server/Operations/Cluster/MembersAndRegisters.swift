@@ -1,5 +1,4 @@
 /// Who belongs to the cluster and who leads it, and registers: small values with compare-and-set.
-
 extension MemoryOperations {
     private static let registerKeyBytesMax = 512
     private static let registerValueBytesMax = 65_536
@@ -21,7 +20,8 @@ extension MemoryOperations {
             guard case .service(.unavailable(let cause)) = error.reason else { throw error }
             throw OperationError(.cluster(.unavailable("no majority answered, so nothing can be changed: \(cause)")))
         }
-        let (cluster, wait) = (try administered(by: caller), caller.milliseconds(atMost: waitMilliseconds))
+        let cluster = try administered(by: caller)
+        let wait = caller.milliseconds(atMost: waitMilliseconds)
         do { return try await cluster.change(plan, waitMilliseconds: wait) } catch {
             throw OperationError(.cluster(error))
         }
@@ -33,7 +33,8 @@ extension MemoryOperations {
     ) async throws(OperationError) -> TransferOutcome {
         // Only a key can have been revoked, and an open node that cannot apply still has to be able to hand over.
         if caller.permit != nil { try await confirm(caller) }
-        let (cluster, wait) = (try administered(by: caller), caller.milliseconds(atMost: waitMilliseconds))
+        let cluster = try administered(by: caller)
+        let wait = caller.milliseconds(atMost: waitMilliseconds)
         do { return try await cluster.transfer(to: target, waitMilliseconds: wait) } catch {
             throw OperationError(.cluster(error))
         }

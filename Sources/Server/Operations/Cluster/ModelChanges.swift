@@ -1,4 +1,5 @@
-/// Choosing the cluster's embedding model. The leader's backlog does the rest.
+// Choosing the cluster's embedding model. The leader's backlog does the rest.
+
 import Embedding
 
 /// What became of the wish for a model.

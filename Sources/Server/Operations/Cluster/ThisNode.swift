@@ -1,6 +1,6 @@
-/// How this node is. None of this needs a leader, so it works when nothing else does.
 import Embedding
 
+/// How this node is. None of this needs a leader, so it works when nothing else does.
 extension MemoryOperations {
     /// nil when this node computes no vectors.
     public var vectorModel: VectorModel? { embedding?.model }

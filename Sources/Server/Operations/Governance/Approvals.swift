@@ -1,4 +1,4 @@
-/// Agents, and actions that wait for approval. Who may approve is decided in apply, where no race can change it.
+// Agents, and actions that wait for approval. Who may approve is decided in apply, where no race can change it.
 
 public enum Approval: Sendable {
     case executed(memoryID: String?, decidedBy: String)

@@ -1,6 +1,6 @@
-/// Namespaces, the tree of them, and their standards: the memories that hold their rules and policies.
 import JSON
 
+/// Namespaces, the tree of them, and their standards: the memories that hold their rules and policies.
 extension MemoryOperations {
     private static let taxonomyLimitDefault = 1_000
     private static let taxonomyLimitMax = 10_000

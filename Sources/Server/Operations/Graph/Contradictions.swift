@@ -1,4 +1,4 @@
-/// What among the memories of one topic contradicts what.
+// What among the memories of one topic contradicts what.
 
 public struct ContradictingPair: WeighedRow {
     public var key: LinkKey

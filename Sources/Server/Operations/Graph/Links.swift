@@ -1,6 +1,6 @@
-/// Links, walks over them, and entities. These take whole ids; no prefix is resolved.
 import JSON
 
+/// Links, walks over them, and entities. These take whole ids; no prefix is resolved.
 extension MemoryOperations {
     public static let graphLimitDefault = 200
     private static let namesakesMax = 20

@@ -1,4 +1,4 @@
-/// Listing, searching and recalling. The store ranks; here are the limits and the vector of the question.
+// Listing, searching and recalling. The store ranks; here are the limits and the vector of the question.
 
 public struct DuplicateCheck: Sendable {
     public var nearest: NearestResult.Found?
@@ -50,7 +50,9 @@ extension MemoryOperations {
         var wide = query
         if let reranker {
             wide.limit = max(query.limit, reranker.options.candidatesMax + Self.spareCandidates)
-            (wide.budgetTokens, wide.wantsSequence, wide.wantsPassages) = (nil, true, true)
+            wide.budgetTokens = nil
+            wide.wantsSequence = true
+            wide.wantsPassages = true
         }
         let found = try await withModel { (embedding) throws(OperationError) in
             try await candidates(wide, recentContext: recentContext, by: embedding, caller)

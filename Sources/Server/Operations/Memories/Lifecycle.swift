@@ -1,5 +1,4 @@
 /// How memories leave: forgotten, merged into one, expired, archived and brought back.
-
 extension MemoryOperations {
     /// One command of a collection removes so many memories, so that other writes get their turn.
     private static let collectBatch = 500

@@ -1,4 +1,5 @@
-/// What a caller says to store or change a memory: the fields, their defaults, and the order of their checks.
+// What a caller says to store or change a memory: the fields, their defaults, and the order of their checks.
+
 import JSON
 import StateMachine
 

@@ -1,5 +1,4 @@
 /// Reading, changing, promoting and deleting the memory with an id, or with the only id that begins so.
-
 extension MemoryOperations {
     /// A memory with this many links is no brief lookup.
     private static let briefLinksMax = 64

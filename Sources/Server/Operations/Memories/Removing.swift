@@ -2,13 +2,13 @@
 ///
 /// Every step has an idempotency key that follows from the request's. So a retry on any node is told the outcomes of
 /// the steps that were made, goes on behind them, and arrives at the same sum.
-
 extension MemoryOperations {
     func remove(
         _ command: Command, _ caller: Caller, at now: Moment, terms: CommandTerms = CommandTerms()
     ) async throws(OperationError) -> Stamped<Int> {
         var terms = bounded(terms)
-        var (total, number) = (0, 0)
+        var total = 0
+        var number = 0
         while true {
             do throws(OperationError) {
                 let step = try await submit(command, caller.forStep(number), at: now, terms: terms)

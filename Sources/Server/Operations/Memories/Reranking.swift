@@ -1,6 +1,7 @@
-/// The second step of a recall: the reranker reads the best candidates, and what it makes of each is added to its score.
-///
-/// It sees only what the store has already found visible to the caller. docs/ranking.md gives the formula.
+// The second step of a recall: the reranker reads the best candidates, and what it makes of each is added to its score.
+//
+// It sees only what the store has already found visible to the caller. docs/ranking.md gives the formula.
+
 import Embedding
 
 /// What a recall answers.

@@ -1,4 +1,4 @@
-/// Storing one memory, or many with one command.
+// Storing one memory, or many with one command.
 
 public struct StoredMemory: Sendable {
     public var id: String
@@ -59,7 +59,9 @@ extension MemoryOperations {
     ) async throws(OperationError) -> Stamped<(created: Int, errors: [String])> {
         if inputs.count > Self.bulkItemsMax { throw .invalid("bulk operations limited to \(Self.bulkItemsMax) items") }
         let now = try await synchronizedNow()
-        var (created, errors, commands) = (0, [String](), [StoreCommand]())
+        var created = 0
+        var errors = [String]()
+        var commands = [StoreCommand]()
         var terms = CommandTerms()
         for input in inputs {
             if let reason = input.invalidity(at: now) {

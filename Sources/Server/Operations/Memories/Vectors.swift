@@ -1,5 +1,5 @@
-/// Whoever asks right after a write finds the memory by meaning too. No write waits for its vector, so the question
-/// computes those that the leader's backlog has not brought yet.
+// Whoever asks right after a write finds the memory by meaning too. No write waits for its vector, so the question
+// computes those that the leader's backlog has not brought yet.
 
 /// An answer that may first want vectors.
 protocol AnswerByMeaning: Sendable {
@@ -42,7 +42,8 @@ extension MemoryOperations {
         var late = LateVectors()
         guard let embedding else { return try await ask(late) }
         let deadline = ContinuousClock.now + Self.lateLimit
-        (late.model, late.areFinal) = (embedding.model.tag, false)
+        late.model = embedding.model.tag
+        late.areFinal = false
         for _ in 0..<Self.lateRoundsMax {
             let answer = try await ask(late)
             let wanted = answer.value.wantedTexts

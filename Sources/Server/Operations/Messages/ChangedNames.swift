@@ -1,5 +1,4 @@
 /// What the stream of changes names after a position, for those who only need to know what to read again.
-
 public struct ChangedNames: Sendable {
     public var memoryIDs = Set<String>()
     public var namespaces = Set<String>()

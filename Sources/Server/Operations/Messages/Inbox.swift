@@ -1,5 +1,6 @@
-/// Messages between agents, and what an agent is given when it starts. A message is a memory, and only a recall by
-/// its receiver marks it as read.
+// Messages between agents, and what an agent is given when it starts. A message is a memory, and only a recall by
+// its receiver marks it as read.
+
 import JSON
 
 public struct SentMessage: Sendable {
@@ -33,7 +34,8 @@ extension MemoryOperations {
         let namespace = MessageRow.inbox(of: target)
         try check(Validation.agentID(target) ?? Validation.title(title))
         try check(Validation.content(payload) ?? Validation.namespace(namespace))
-        let (sender, now) = (try agentID(of: caller), try await synchronizedNow())
+        let sender = try agentID(of: caller)
+        let now = try await synchronizedNow()
         var input = CreateInput()
         (input.title, input.content, input.namespace, input.tier) = (title, payload, namespace, tier)
         (input.tags, input.priority, input.source) = (["_message"], min(max(1, priority), 10), "notify")

@@ -1,4 +1,4 @@
-/// Webhook subscriptions, and how far each has been told. Of a secret only its hash leaves this file.
+// Webhook subscriptions, and how far each has been told. Of a secret only its hash leaves this file.
 
 public struct SubscriptionInput: Sendable {
     public var url: String?

@@ -1,4 +1,4 @@
-/// Taking all memories out, and taking rows in with their own ids and times.
+// Taking all memories out, and taking rows in with their own ids and times.
 
 public struct Export: Sendable {
     /// The form of v0.6.3, with memories and links alone, counts as 1.
@@ -135,7 +135,8 @@ extension MemoryOperations {
                 agent: caller.saidName ?? "")
             let memories = try selection.cursor.next(reader, PageLimits.loadedBytesMax)
             var export = Export(at: now.text, count: selection.count, memories: .loaded(memories.rows))
-            var (isLoaded, bytesLeft) = (memories.rest == nil, PageLimits.loadedBytesMax)
+            var isLoaded = memories.rest == nil
+            var bytesLeft = PageLimits.loadedBytesMax
             for (name, cursor) in cursors where isLoaded {
                 let (rows, rest) = try cursor.next(reader, bytesLeft)
                 export.lists[name] = .loaded(rows)

@@ -1,6 +1,5 @@
 /// What a peer tells in one request, and the commands that it becomes. An invalid item is skipped and counted; what a
 /// valid one does is decided in apply.
-
 public struct PeerPush: Sendable {
     static let itemsMax = 1_000
 

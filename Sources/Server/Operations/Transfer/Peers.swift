@@ -1,4 +1,4 @@
-/// What stores of v0.6.3 tell this one and ask of it, and what people see of them.
+// What stores of v0.6.3 tell this one and ask of it, and what people see of them.
 
 /// What this node knows about its peers apart from the log.
 public struct PeerFacts: Sendable {
@@ -43,7 +43,8 @@ extension MemoryOperations {
         var push = push
         if service.featureLevel() < FeatureLevel.integrity { push.storeID = nil }
         let (commands, skipped) = push.commands(receiver: claimed ?? "", at: now.text, freshID: freshID)
-        var (report, stamp) = (PushReport(), StateStamp?.none)
+        var report = PushReport()
+        var stamp = StateStamp?.none
         report.skipped = skipped
         if push.isDryRun {
             report.noop = commands.reduce(0) { $0 + $1.dryRunCount }

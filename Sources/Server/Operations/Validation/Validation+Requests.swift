@@ -1,9 +1,9 @@
-/// Checks of what is not a memory alone: links, agents, merges, whole rows.
-///
-/// Like the rest of `Validation`, these checks accept or refuse a value and never change it.
 import JSON
 import StateMachine
 
+/// Checks of what is not a memory alone: links, agents, merges, whole rows.
+///
+/// Like the rest of `Validation`, these checks accept or refuse a value and never change it.
 extension Validation {
     public static let relations = ["related_to", "supersedes", "contradicts", "derived_from"]
     public static let relationBytesMax = 64

@@ -1,10 +1,10 @@
+import JSON
+import StateMachine
+
 /// What a memory's fields may hold, with the error texts of the contract.
 ///
 /// The checks never change a value and do not depend on where it came from. So a title is measured without the blanks
 /// around it, but stored with them.
-import JSON
-import StateMachine
-
 public enum Validation {
     public static let titleCharactersMax = 512
     public static let contentBytesMax = 65_536

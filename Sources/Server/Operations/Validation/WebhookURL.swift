@@ -2,7 +2,6 @@
 ///
 /// The rule is that of the contract, and closes two gaps of v0.6.3: user names in the address, and IPv6 forms of IPv4
 /// addresses. Names are not looked up here; whoever delivers checks what a name stands for.
-
 public enum WebhookURL {
     public static let bytesMax = 2_048
 

@@ -118,11 +118,13 @@ extension ApplyContext {
     }
 
     private func textQuery(_ pattern: String) -> String {
-        var (text, join) = (pattern, FullTextQuery.Join.any)
+        var text = pattern
+        var join = FullTextQuery.Join.any
         if meta.hasRules {
             // A search leaves out "not" and "or". In quotes they stay, so "not approved" does not take all that is.
             let words = pattern.unicodeScalars.split { $0.properties.isWhitespace }
-            (text, join) = (words.map { "\"\(String($0))\"" }.joined(separator: " "), .all)
+            text = words.map { "\"\(String($0))\"" }.joined(separator: " ")
+            join = .all
         }
         return meta.hasWords ? WordQuery.make(text, join: join, database.cutter) : FullTextQuery.make(text, join: join)
     }

@@ -39,7 +39,8 @@ public enum KeyCommand: CommandDefinition {
         switch try reader.byte("key action") {
         case 1: self = .create(try AccessKey(from: &reader), isGradual: try reader.bool("gradual"))
         case 2:
-            let (id, key) = (KeyID(number: try reader.signed("key")), try AccessKey(from: &reader))
+            let id = KeyID(number: try reader.signed("key"))
+            let key = try AccessKey(from: &reader)
             self = .rotate(id, to: key, oldEndNanoseconds: try reader.bool("end") ? try reader.signed("end") : nil)
         case 3: self = .revoke(KeyID(number: try reader.signed("key")))
         case 4: self = .require(try reader.bool("required"))

@@ -60,7 +60,8 @@ public enum ModelStepCommand: CommandDefinition {
             return .counted(1)
         case .finish(let model):
             guard context.models.next?.hasSameBytes(as: model) == true else { return .counted(0) }
-            (context.models.current, context.models.next) = (model, nil)
+            context.models.current = model
+            context.models.next = nil
             try context.writeModelChoice()
             return .counted(1)
         case .drop(let model, let rows):

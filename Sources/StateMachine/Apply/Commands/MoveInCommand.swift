@@ -61,7 +61,8 @@ extension ApplyContext {
             return
         }
         // A file can say anything, so namespaces and ids are taken from what would be carried out.
-        var (namespaces, memoryID) = ([sent.namespace], String?.none)
+        var namespaces = [sent.namespace]
+        var memoryID = String?.none
         switch command.action {
         case .store(let store): namespaces = [try spelled(store.namespace)]
         case .delete(let delete):
@@ -94,7 +95,8 @@ extension ApplyContext {
     private func verdict(
         onBringing command: GovernedCommand, about id: String?, into namespaces: [String]
     ) throws(StoreError) -> Verdict {
-        var (all, target) = (Verdict.allow, Memory?.none)
+        var all = Verdict.allow
+        var target = Memory?.none
         if let id { target = try memory(id: id)?.memory }
         if case .store(let store) = command.action { target = try memory(alike: store.namespace, store.title)?.memory }
         if let target {

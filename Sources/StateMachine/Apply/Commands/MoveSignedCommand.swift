@@ -29,7 +29,8 @@ public struct MoveSignedCommand: CommandDefinition {
     }
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
-        var (errors, refused) = (ImportReport.Lines(), Set<[UInt8]>())
+        var errors = ImportReport.Lines()
+        var refused = Set<[UInt8]>()
         // The revocation of a refused signer must not hit the key that has its name here.
         for signer in signers where !refused.contains(Array(signer.name.utf8)) {
             guard let problem = try context.take(signer: signer) else { continue }
@@ -62,7 +63,8 @@ extension ApplyContext {
 
     /// - Returns: why it was not taken.
     fileprivate func take(signature: MemorySignature, of key: LinkKey) throws(StoreError) -> String? {
-        let (isLive, isKept) = (try has(.links, key: key.values), try has(.archivedLinks, key: key.values))
+        let isLive = try has(.links, key: key.values)
+        let isKept = try has(.archivedLinks, key: key.values)
         guard isLive || isKept, let source = try visibleEnd(key.sourceID), try visibleEnd(key.targetID) != nil
         else { return "there is no such link" }
         if try has(.linkSignatures, key: key.values) { return nil }
@@ -77,7 +79,8 @@ extension ApplyContext {
     }
 
     private func visibleEnd(_ id: String) throws(StoreError) -> Memory? {
-        let (live, archived) = (try memory(id: id)?.memory, try archivedRow(id)?.memory)
+        let live = try memory(id: id)?.memory
+        let archived = try archivedRow(id)?.memory
         guard let end = live ?? archived, try sees(end) else { return nil }
         return end
     }

@@ -27,7 +27,8 @@ public struct SignerCommand: CommandDefinition {
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
         guard context.mayChangeTrust else { return .refused(.notAdmitted, detail: "") }
-        let (known, agent) = (try Signer.named(name, in: context.database), MemorySignature.agent(ofSigner: name))
+        let known = try Signer.named(name, in: context.database)
+        let agent = MemorySignature.agent(ofSigner: name)
         guard let key = publicKey ?? known?.publicKey else { return .notFound }
         if let known {
             if known.publicKey == key, known.isRevoked == (publicKey == nil) { return .counted(0) }

@@ -99,7 +99,8 @@ extension ApplyContext {
     /// A bulk store names no author, and a policy cannot protect a memory that has none.
     private func authored(_ sent: StoreCommand) throws(StoreError) -> StoreCommand {
         guard meta.hasRules, let caller, try policy(of: sent.namespace) != nil else { return sent }
-        var (command, metadata) = (sent, MetadataFields.object(sent.metadata) ?? JSONObject())
+        var command = sent
+        var metadata = MetadataFields.object(sent.metadata) ?? JSONObject()
         metadata["agent_id"] = .string(caller)
         command.metadata = metadata.text
         return command.metadata.utf8.count <= ApplyLimits.metadataBytesMax ? command : sent

@@ -64,7 +64,8 @@ extension ApplyContext {
     /// - Returns: nil when the agent may add a subscription.
     private func reachedSubscriptionLimit(of agent: String) throws(StoreError) -> String? {
         guard subscriptionsCount < subscriptionsMax else { return "\(subscriptionsMax)" }
-        let (limit, total) = (ApplyLimits.subscriptions, Int(subscriptionsCount))
+        let limit = ApplyLimits.subscriptions
+        let total = Int(subscriptionsCount)
         // The subscriptions are counted only if one agent could have reached its share.
         guard meta.hasIntegrityRules, limit.available(held: total, total: total) == 0 else { return nil }
         let counts = try rows("SELECT created_by, count(*) FROM subscriptions GROUP BY 1", []) {

@@ -98,7 +98,8 @@ struct PeerMerge {
     }
 
     private mutating func update(_ live: MemoryRow, with incoming: Memory) throws(StoreError) {
-        let (shown, offered) = (live.memory, incoming.lasting(at: command.at))
+        let shown = live.memory
+        let offered = incoming.lasting(at: command.at)
         let keepsTitle = incoming.hasSameTitle(as: shown)
         let base = keepsTitle && incoming.isNewer(than: shown) ? shown : try database.unmerged(shown)
         if !keepsTitle { freedTitles.append(shown) }
@@ -319,7 +320,8 @@ struct PeerMerge {
         guard let holderID = try database.holderID(of: id), let holder = try context.memory(id: holderID) else {
             return false
         }
-        let (claim, own) = (try database.claim(of: id), try database.unmerged(holder.memory))
+        let claim = try database.claim(of: id)
+        let own = try database.unmerged(holder.memory)
         report.changed += 1
         if let claim, own.isNewer(than: claim) || !own.hasSameTitle(as: claim) {
             try unmerge(id)

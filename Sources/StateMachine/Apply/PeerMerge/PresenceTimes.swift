@@ -1,7 +1,7 @@
-/// Orders the deletion of an id against its revival by an import or a restore.
-///
-/// A tombstone outlasts any edit at another store, so the time of a row cannot say that an id was brought back on
-/// purpose. Deletions and revivals have times of their own, which Mneme stores exchange. The later one wins.
+// Orders the deletion of an id against its revival by an import or a restore.
+//
+// A tombstone outlasts any edit at another store, so the time of a row cannot say that an id was brought back on
+// purpose. Deletions and revivals have times of their own, which Mneme stores exchange. The later one wins.
 
 /// When an id was deleted, archived or revived.
 public struct PresenceTime: CommandBody {

@@ -1,4 +1,4 @@
-/// These rules decide between a row that another store tells of and the one that is here.
+// These rules decide between a row that another store tells of and the one that is here.
 
 /// What a row has to be later than to come back from the archive.
 struct ArchiveEnd {
@@ -82,7 +82,8 @@ enum PushMerge {
     static func refreshed(_ stored: Memory, by incoming: Memory) -> Memory {
         var result = stored
         result.tier = Tier.merged(existing: stored.tier, incoming: incoming.tier)
-        let (isRaised, isSameVersion) = (result.tier != stored.tier, !stored.isNewer(than: incoming))
+        let isRaised = result.tier != stored.tier
+        let isSameVersion = !stored.isNewer(than: incoming)
         if isSameVersion { result.accessCount = max(stored.accessCount, incoming.accessCount) }
         if isSameVersion || isRaised {
             result.expiresAt = stored.expiresAt.map { Timestamp.latest($0, incoming.expiresAt) }
@@ -119,7 +120,8 @@ extension Memory {
     }
 
     func hasSameBytes(as other: Memory) -> Bool {
-        var (own, others) = (ByteWriter(capacity: 512), ByteWriter(capacity: 512))
+        var own = ByteWriter(capacity: 512)
+        var others = ByteWriter(capacity: 512)
         OutcomeCodec.write(self, to: &own)
         OutcomeCodec.write(other, to: &others)
         return own.bytes == others.bytes

@@ -6,7 +6,6 @@
 /// - The id is merged into the holder of its title (`other_ids`).
 /// - The id holds the title, but shows the text or the time of a merged id.
 /// - The id is live under another title, and its rename waits until the title is free.
-
 extension Database {
     func claim(of id: String) throws(StoreError) -> Memory? {
         try claims("WHERE id = ?1", [.text(id)]).first

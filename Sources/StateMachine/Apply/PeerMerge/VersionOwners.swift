@@ -1,7 +1,7 @@
-/// Remembers under which id each version of a text was written, to recognize its copies under other ids.
-///
-/// v0.6.3 merges rows by title. If it receives a title that it still has under another id, that id takes over the text
-/// and its `updated_at`, and then looks like a newer version of the wrong memory.
+// Remembers under which id each version of a text was written, to recognize its copies under other ids.
+//
+// v0.6.3 merges rows by title. If it receives a title that it still has under another id, that id takes over the text
+// and its `updated_at`, and then looks like a newer version of the wrong memory.
 
 struct VersionOwner {
     var id: String

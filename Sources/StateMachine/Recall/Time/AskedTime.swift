@@ -1,7 +1,6 @@
 /// What a question says about time, and how well a memory fits that.
 ///
 /// docs/recall.md lists what is understood, and docs/ranking.md has the rules for the fit.
-
 enum AskedTime: Hashable {
     /// Days since 1970, in any of these periods.
     case within([ClosedRange<Int>])
@@ -68,7 +67,8 @@ enum AskedTime: Hashable {
                 let again = TimeReader(reader.tokens, today: end.days.lowerBound - 90)
                 let start = mention.kind == .yearly ? again.mention(at: mention.tokens.lowerBound) ?? mention : mention
                 mention.days = min(start.days.lowerBound, end.days.lowerBound)...end.days.upperBound
-                (mention.kind, word) = (end.kind, "")
+                mention.kind = end.kind
+                word = ""
                 rest.removeFirst()
             }
             guard isPast || mention.kind == .absolute || mention.kind == .relative else { continue }
@@ -90,7 +90,8 @@ enum AskedTime: Hashable {
     /// - Parameter measure: the token before the word: *the week before 9 June* is less than all that came before.
     private static func side(_ word: String, of days: ClosedRange<Int>, measure: TimeToken) -> ClosedRange<Int>? {
         let isShort = measure.weekday != nil || [.day, .week, .weekend].contains(measure.unit)
-        let (first, last) = (days.lowerBound, days.upperBound)
+        let first = days.lowerBound
+        let last = days.upperBound
         let reach = measure.word == "weeks" ? 28 : 7
         return switch word {
         case "before" where isShort: (first - reach)...first
@@ -114,7 +115,8 @@ enum AskedTime: Hashable {
 
     private static func asksWhen(_ reader: TimeReader) -> Bool {
         let start = ["in", "on"].contains(reader[0].word) ? 1 : 0
-        let (first, second) = (reader[start].word, reader[start + 1].word)
+        let first = reader[start].word
+        let second = reader[start + 1].word
         return (first == "when" && pastWords.contains(second))
             || (["what", "which"].contains(first) && ["date", "day", "month", "year"].contains(second))
             || (first == "how" && second == "long" && reader[start + 2].word == "ago")

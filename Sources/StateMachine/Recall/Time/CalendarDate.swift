@@ -1,5 +1,4 @@
 /// Days of the calendar, as recall reckons with them: in UTC, and counted from 1970-01-01.
-
 struct CalendarDate: Hashable {
     var year: Int
     /// From 1. One beyond the year counts on into the next, and one before it into the last.

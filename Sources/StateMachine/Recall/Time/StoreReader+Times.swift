@@ -1,7 +1,6 @@
 /// The part of the default ranking that only questions about time pay for.
 ///
 /// Time adds candidates and adds to scores. It takes nothing away, but what fits a misread time may pass a weak answer.
-
 extension StoreReader {
     private enum TimeWeights {
         /// What a memory that fits gets for that alone, and as a share of what it has from words and meaning.
@@ -87,7 +86,8 @@ extension StoreReader {
         for (place, candidate) in ranked.enumerated() {
             weighed[place].parts.time = 0
             guard let created = view.day(of: candidate.row) else { continue }
-            var (title, content) = ("", "")
+            var title = ""
+            var content = ""
             if place < TimeBounds.read {
                 defer { statement.reset() }
                 try statement.bind(1, candidate.row)

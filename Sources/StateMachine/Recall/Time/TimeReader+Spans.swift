@@ -1,5 +1,4 @@
 /// Spans of days that name their month once: *between 3 and 9 May*, *from May 3rd to 9th, 2023*, *3–9 May*.
-
 extension TimeReader {
     /// The words that stand between the two ends of a span.
     static let spanWords: Set<String> = ["and", "to", "until", "till", "through"]

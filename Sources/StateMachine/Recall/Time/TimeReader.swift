@@ -1,7 +1,7 @@
-/// Finds the times that English prose mentions, and the days that they stand for.
-///
-/// `WrittenTime` reads a field that holds one time and nothing else; this looks into sentences. It leaves out what may
-/// be something else (*May* alone, `1/2/2026`, `INC-2026-04`), because a time that is missed only loses a bonus.
+// Finds the times that English prose mentions, and the days that they stand for.
+//
+// `WrittenTime` reads a field that holds one time and nothing else; this looks into sentences. It leaves out what may
+// be something else (*May* alone, `1/2/2026`, `INC-2026-04`), because a time that is missed only loses a bonus.
 
 struct TimeMention: Hashable {
     enum Kind: Hashable {
@@ -73,7 +73,8 @@ struct TimeReader {
 
     /// `2023-05-08`, `2023/5/8` and `2023-05`.
     private func numericDate(at place: Int) -> TimeMention? {
-        let (second, third) = (self[place + 1], self[place + 2])
+        let second = self[place + 1]
+        let third = self[place + 2]
         guard let year = self[place].year, let tie = second.tie, "-/".utf8.contains(tie), second.digits <= 2,
             let month = second.number, (1...12).contains(month)
         else { return nil }

@@ -1,5 +1,4 @@
 /// A text cut into words and numbers, for finding the times that it mentions.
-
 struct TimeToken {
     enum Unit { case day, week, weekend, month, year }
 
@@ -20,14 +19,16 @@ struct TimeToken {
     static func all(in text: some Sequence<UInt8>) -> [TimeToken] {
         let bytes = Array(text)
         var tokens: [TimeToken] = []
-        var (start, gapStart) = (0, 0)
+        var start = 0
+        var gapStart = 0
         while start < bytes.count {
             guard let isNumber = isDigit(bytes[start]) else {
                 start += 1
                 continue
             }
             let end = bytes[start...].firstIndex { isDigit($0) != isNumber } ?? bytes.count
-            let (run, gap) = (bytes[start..<end], bytes[gapStart..<start])
+            let run = bytes[start..<end]
+            let gap = bytes[gapStart..<start]
             var token = TimeToken(bytes: start..<end)
             if isNumber {
                 token.digits = run.count

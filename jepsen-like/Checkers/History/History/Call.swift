@@ -1,8 +1,8 @@
+import JSON
+
 /// An operation as a whole: an invocation and its end, if that was seen.
 ///
 /// Events are paired only within one process. An operation without an end is kept.
-import JSON
-
 public struct Call: Hashable, Sendable {
     public enum Outcome: Hashable, Sendable {
         case ok

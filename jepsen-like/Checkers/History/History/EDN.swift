@@ -1,8 +1,8 @@
+import JSON
+
 /// A value in EDN, the notation in which Jepsen keeps its histories.
 ///
 /// It covers the values that histories use, and their JSON equivalents.
-import JSON
-
 enum EDNValue: Hashable, Sendable {
     case null
     case bool(Bool)

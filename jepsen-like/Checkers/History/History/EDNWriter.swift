@@ -1,7 +1,8 @@
-/// Writes histories in EDN, one map per line, as other checkers read them.
-///
-/// An event looks like `{:process 0, :type :invoke, :f :write, :value 3, :time 123, :index 0}`; if it has a key, its
-/// value is `[key value]`. The importer must read everything back as the same event.
+// Writes histories in EDN, one map per line, as other checkers read them.
+//
+// An event looks like `{:process 0, :type :invoke, :f :write, :value 3, :time 123, :index 0}`; if it has a key, its
+// value is `[key value]`. The importer must read everything back as the same event.
+
 import JSON
 
 extension RunHistory {

@@ -1,8 +1,8 @@
+import JSON
+
 /// One line of a history: something a client (or the fault injector) began, or how it ended.
 ///
 /// An unknown outcome never becomes known: `info` stays `info`.
-import JSON
-
 public struct Event: Hashable, Sendable {
     public enum Kind: String, Sendable {
         /// Asked for; stamped before the first byte leaves.

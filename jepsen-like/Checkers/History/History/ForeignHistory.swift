@@ -3,7 +3,6 @@
 ///
 /// This code decides what an unpaired event means and what a verdict is then worth. Do not use it for our own
 /// histories, where a hole is an error of the harness.
-
 extension RunHistory {
     /// - Parameter judges: what looks at the calls.
     /// - Returns: what they say, with a doubt in place of each violation that something missing may explain.

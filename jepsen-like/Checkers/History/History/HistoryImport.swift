@@ -1,8 +1,8 @@
+import JSON
+
 /// Reads histories of several forms: our own JSON lines, Jepsen's EDN, and the plain logs of register tests.
 ///
 /// It detects the form and unpacks Jepsen's key-value pairs. It never makes up an end for an operation that has none.
-import JSON
-
 public enum HistoryImport {
     /// - Parameters:
     ///   - bytes: a file of any of the forms.

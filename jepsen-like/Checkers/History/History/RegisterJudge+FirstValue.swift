@@ -1,9 +1,9 @@
+import JSON
+
 /// Registers of which nobody says what they held at first.
 ///
 /// Tests begin with nil or zero, so either is accepted. Any other first value would excuse an answer that came from
 /// nowhere.
-import JSON
-
 extension RegisterJudge {
     private static let otherFirstValue: JSONValue = 0
 

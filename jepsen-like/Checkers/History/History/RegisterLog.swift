@@ -1,3 +1,5 @@
+import JSON
+
 /// Events from the log of a register test, one per line: process, type, operation, value, and perhaps an error, with
 /// blanks between them and whatever a logger puts in front:
 ///
@@ -5,8 +7,6 @@
 ///     INFO  jepsen.util - 3   :info    :cas   :timed-out
 ///
 /// Other lines are skipped. A fragment of a line is no event, but a last line without a line ending still counts.
-import JSON
-
 enum RegisterLog {
     static func read(_ bytes: [UInt8]) -> RunHistory {
         var history = RunHistory()

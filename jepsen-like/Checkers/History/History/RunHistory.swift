@@ -1,3 +1,5 @@
+import JSON
+
 /// A run as it is kept in a file: what was run, every event in order, and what the judges said.
 ///
 /// The file has one JSON object per line: a header (`"header"`), the events, and at the end the verdicts
@@ -5,8 +7,6 @@
 /// verdicts.
 ///
 /// Events are never reordered.
-import JSON
-
 public struct RunHistory: Sendable {
     /// What was run: database, workload, faults, seed, commit, machine.
     public var header: JSONObject

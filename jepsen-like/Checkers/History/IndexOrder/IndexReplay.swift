@@ -1,8 +1,8 @@
+import JSON
+
 /// One register, replayed in the order of the log.
 ///
 /// The replay never continues from a value that was refuted.
-import JSON
-
 struct IndexReplay {
     let history: RegisterHistory
     let calls: [Call]

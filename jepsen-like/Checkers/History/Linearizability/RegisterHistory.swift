@@ -1,9 +1,10 @@
-/// The calls of a register workload, by key, as steps of a register.
-///
-/// The conventions are Jepsen's: `read` was answered with the value, `write` asked for one, `cas` asked for `[old,
-/// new]`, and `ok` means that it swapped. One that failed did nothing, whatever it may have seen, and says nothing.
-///
-/// Values are translated to small numbers.
+// The calls of a register workload, by key, as steps of a register.
+//
+// The conventions are Jepsen's: `read` was answered with the value, `write` asked for one, `cas` asked for `[old,
+// new]`, and `ok` means that it swapped. One that failed did nothing, whatever it may have seen, and says nothing.
+//
+// Values are translated to small numbers.
+
 import JSON
 
 struct RegisterOperation: Hashable {

@@ -1,8 +1,8 @@
+import JSON
+
 /// Whether every register of a history was linearizable, each by itself (locality: Herlihy and Wing 1990).
 ///
 /// The check ignores log indexes and anything else that a node says about order.
-import JSON
-
 public enum RegisterJudge {
     /// More undecided keys than one in so many make a run inconclusive as a whole.
     private static let keysPerUndecidedMin = 100

@@ -1,6 +1,6 @@
-/// The operations of a history that have no known end: each may take effect at any time after its invocation, or never.
-///
-/// This code decides when one can stand in for another, which it never can before it was invoked.
+// The operations of a history that have no known end: each may take effect at any time after its invocation, or never.
+//
+// This code decides when one can stand in for another, which it never can before it was invoked.
 
 /// Equal operations without a known end, ascending by invocation. They are interchangeable: of two, the later can take
 /// effect at no time at which the earlier could not.

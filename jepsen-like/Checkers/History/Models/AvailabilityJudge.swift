@@ -1,10 +1,11 @@
-/// Measures how long clients waited after each fault, and judges faults that they should not have noticed.
-///
-/// Every event of the fault injector counts as an injection of the kind that its function names, at the moment when it
-/// took effect; healing is a kind as well.
-///
-/// Time in which nobody asked for anything does not count as waiting. A kind of fault is judged only if the caller gave
-/// a limit for it.
+// Measures how long clients waited after each fault, and judges faults that they should not have noticed.
+//
+// Every event of the fault injector counts as an injection of the kind that its function names, at the moment when it
+// took effect; healing is a kind as well.
+//
+// Time in which nobody asked for anything does not count as waiting. A kind of fault is judged only if the caller gave
+// a limit for it.
+
 import JSON
 
 /// How clients fared after one kind of fault. A quantity has fewer samples than there were injections when it was not

@@ -1,3 +1,5 @@
+import JSON
+
 /// Judges accounts between which money is moved.
 ///
 /// Functions: `transfer` with `{"from": account, "to": account, "amount": n}`, n above zero, which may fail for lack of
@@ -6,8 +8,6 @@
 /// There are two rules. Every read has all accounts, the right total, and no balance below zero. A read that began
 /// after the last transfer was acknowledged has the first balances, moved once by each acknowledged transfer and by
 /// some of the unknown ones. A transfer of unknown outcome is never assumed to be done or not done.
-import JSON
-
 public enum BankJudge {
     struct Transfer: Hashable {
         var from: Int

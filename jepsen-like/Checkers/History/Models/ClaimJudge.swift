@@ -1,10 +1,10 @@
+import JSON
+
 /// Judges claims: at no moment may two owners both be sure of the same task.
 ///
 /// Functions: `cas` with `[free, owner]` takes the task `key`, `cas` with `[owner, "free"]` gives it back. An owner
 /// is sure from the moment when its claim was acknowledged until it begins to give the task back. Nobody can take a
 /// task away either: giving back what one holds cannot find another owner. An unacknowledged claim does not count.
-import JSON
-
 public enum ClaimJudge {
     private struct Hold {
         var claim: Call

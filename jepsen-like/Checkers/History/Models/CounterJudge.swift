@@ -1,3 +1,5 @@
+import JSON
+
 /// Judges a counter that is only added to, by bounds.
 ///
 /// Functions: `add` with a whole number above zero, and `read`, which answers the sum. Calls with different keys are
@@ -7,8 +9,6 @@
 /// plus everything added wholly between the two. Its upper bound is what was begun before it ended and had not failed.
 /// A correct history always passes. Some incorrect ones do too, because the judge does not ask which subsets of the
 /// unknown adds give which sums.
-import JSON
-
 public enum CounterJudge {
     /// Far above what a workload adds, far below what would overflow a sum.
     private static let amountMax = 1 << 31

@@ -1,8 +1,8 @@
+import JSON
+
 /// How long something took, over many times.
 ///
 /// Quantiles are by nearest rank, so each is a duration that was seen. An empty list has none.
-import JSON
-
 public struct DurationQuantiles: Hashable, Sendable {
     /// Ascending.
     public let nanoseconds: [Int64]

@@ -1,8 +1,8 @@
+import JSON
+
 /// What one watcher was told, and what was written.
 ///
 /// A write of unknown outcome is never assumed to be written or not written.
-import JSON
-
 struct EventStream {
     /// In order of arrival, without repetitions.
     private(set) var events: [WatchedEvent] = []

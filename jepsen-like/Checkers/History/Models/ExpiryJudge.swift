@@ -1,10 +1,10 @@
+import JSON
+
 /// Judges lifetimes: what was stored for n seconds is there for n seconds and not for longer.
 ///
 /// Functions: `store` with `{"seconds": n}` → id; `look` with an id → whether it is there. Both bounds allow for the
 /// time that a request was under way, plus a tolerance for the clocks of several nodes and for time stamps of whole
 /// seconds. Within that tolerance either answer is right.
-import JSON
-
 public enum ExpiryJudge {
     private struct Life {
         var store: Call

@@ -1,3 +1,5 @@
+import JSON
+
 /// The vocabulary of the governance workload: what its calls look like in a history. The only place that knows it.
 ///
 /// | function | asked | answered |
@@ -13,8 +15,6 @@
 /// (already decided, not allowed to vote) is a `fail`; its `error` has the words `pending action not found` when there
 /// is no such proposal, and `already decided` when it may be that. `final` is read from every node after the last
 /// decision.
-import JSON
-
 struct GovernanceCall {
     enum Status: String {
         case pending, approved, executed, rejected

@@ -1,7 +1,6 @@
 /// What agents were told about each proposal, and what was found in the end.
 ///
 /// A decision is never held against a read that began before it was acknowledged.
-
 struct GovernanceHistory {
     struct Approval {
         var call: Call

@@ -3,7 +3,6 @@
 /// Each proposal ends in at most one state, so it is never both approved and rejected. It is executed at most once, and
 /// only after enough different agents approved. What was acknowledged is found on every node at the end, and every
 /// acknowledged proposal is there, also for whoever votes on it. An outcome that nobody acknowledged is never required.
-
 public enum GovernanceJudge {
     /// - Parameters:
     ///   - calls: ascending by invocation.

@@ -1,7 +1,6 @@
 /// Findings about calls.
 ///
 /// A finding lists its calls as evidence. A history with nothing to judge proves nothing and does not pass.
-
 extension Judgement {
     /// - Parameter calls: shown below the sentence, one a line; their places are the evidence.
     mutating func violated(_ sentence: @autoclosure () -> String, by calls: [Call]) {

@@ -1,11 +1,11 @@
+import JSON
+
 /// Judges what single clients were promised: a call says itself what has to be found, because its client is the only
 /// one that changes the thing, or because nothing that anybody does may take it away.
 ///
 /// Input: `promise` names it; `expects` has what the answer has to have; `least` has numbers that it may not fall
 /// below, where null in the answer stands for "no end". Calls without `promise` are steps on the way, and not judged. A
 /// call that got no answer is not judged either.
-import JSON
-
 public enum KeptPromiseJudge {
     /// - Parameters:
     ///   - calls: ascending by invocation.

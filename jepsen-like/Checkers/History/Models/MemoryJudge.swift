@@ -1,3 +1,5 @@
+import JSON
+
 /// Judges whether memories are found, and only those that are there.
 ///
 /// Functions:
@@ -16,8 +18,6 @@
 /// changed or deleted it since; a `search` then finds it by no other word. A memory whose deletion was acknowledged
 /// before is not returned, and one that nobody deleted is not called missing. Nothing is returned that was not stored.
 /// Nothing is expected of a memory that somebody may be changing.
-import JSON
-
 public enum MemoryJudge {
     /// - Parameter calls: ascending by invocation.
     public static func judge(_ calls: [Call]) -> Judgement {

@@ -1,8 +1,8 @@
+import JSON
+
 /// What was done to each memory.
 ///
 /// This determines which memories a search has to find. Failed changes do not count.
-import JSON
-
 struct MemoryShelf {
     /// By id, ascending by invocation: stores, updates and deletions that did not fail.
     private(set) var changes: [JSONValue: [Call]] = [:]

@@ -1,3 +1,5 @@
+import JSON
+
 /// Judges whether stores that federate hold the same once they had time to tell each other.
 ///
 /// A mesh is seen as a set of facts, such as `memory t17`, and each store says at the end what each fact is there.
@@ -21,8 +23,6 @@
 ///
 /// Anything else that differs is a violation, and so is a fact that its own store lost or that nobody made.
 /// A store is never held to what a client does not know to have happened.
-import JSON
-
 public enum MeshJudge {
     public static let cluster = "cluster"
     public static let single = "single"

@@ -1,3 +1,5 @@
+import JSON
+
 /// Judges writes that were sent again under the key of the first, though that had been acknowledged: what a client does
 /// that never saw the answer.
 ///
@@ -5,8 +7,6 @@
 ///
 /// The second answer must equal the first, and no key may be refused as used for something else, since no client here
 /// does that. A node may say that it cannot answer. The judge of the workload checks whether anything was done twice.
-import JSON
-
 public enum RepeatJudge {
     /// What a node says of a key that it knows from another request.
     private static let confusion = "Idempotency-Key was used before"

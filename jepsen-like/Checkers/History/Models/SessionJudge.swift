@@ -1,3 +1,5 @@
+import JSON
+
 /// Judges what each client may rely on while it goes from node to node (Terry et al. 1994).
 ///
 /// Functions: `read` and `write` of the register `key`; anything else that answers with a log index counts as a write.
@@ -5,8 +7,6 @@
 ///
 /// The four guarantees are checked by index and again by value, which also finds a node that reports a wrong index. The
 /// check by value covers only registers whose writes all differ, and only values whose write has an index.
-import JSON
-
 public enum SessionJudge {
     enum Guarantee: String, CaseIterable {
         case monotonicReads = "monotonic reads"

@@ -6,7 +6,6 @@
 /// end.
 ///
 /// This check requires a history in which no element is wrong by itself.
-
 extension SetHistory {
     /// The latest beginning so far, and whose it is.
     private struct Floor {

@@ -1,9 +1,9 @@
+import JSON
+
 /// One growing set as its clients saw it.
 ///
 /// It works out since when each element is known and which reads had or lacked it, in time linear in the size of the
 /// reads. An add of unknown outcome may show up or not.
-import JSON
-
 struct SetHistory {
     struct Element {
         var value: JSONValue

@@ -1,3 +1,5 @@
+import JSON
+
 /// Judges a set that only grows: what was added stays, and all reads fit one order.
 ///
 /// Functions: `add` with a value that nobody else adds, and `read`, which answers the whole set as an array. Calls with
@@ -7,8 +9,6 @@
 /// and lacks it is wrong; if no later read has it either, the element is lost. There must also be one order of all
 /// operations that explains every read, which is decided exactly. A set does not pass unless some element was seen to
 /// stay.
-import JSON
-
 public enum SetJudge {
     /// What became of the elements.
     struct Tally {

@@ -1,10 +1,10 @@
+import JSON
+
 /// Judges whether a history is worth judging.
 ///
 /// A run is inconclusive if a function never succeeds, if it has only reads, only changes or a single key, or if one
 /// process has two operations at once. An end before its beginning is a contradiction. The judge looks at how
 /// operations ended, not at what they answered.
-import JSON
-
 public enum StatisticsJudge {
     /// Functions that only look. Being told of an event is looking, too.
     public static let readFunctions: Set<String> = [

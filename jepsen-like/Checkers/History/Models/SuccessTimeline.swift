@@ -1,7 +1,6 @@
 /// When calls succeeded, and when clients waited in vain.
 ///
 /// Each measure starts at a given moment, and its cost grows with the stretch of the run that it covers.
-
 struct SuccessTimeline {
     /// A time in which clients asked and none had success.
     struct Gap {

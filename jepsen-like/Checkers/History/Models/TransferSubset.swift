@@ -2,7 +2,6 @@
 ///
 /// The search is exact but has a bound on its steps. At the bound it says so instead of guessing; the changes are then
 /// at least within what each account could have lost or gained.
-
 struct TransferSubset {
     enum Answer: Hashable, Sendable {
         case possible, impossible

@@ -1,3 +1,5 @@
+import JSON
+
 /// Judges what watchers were told about writes.
 ///
 /// Functions: `write` of a value to `key`, answered with a log index; and `event`, one for each arrival, with
@@ -6,8 +8,6 @@
 ///
 /// Each watcher gets the events ascending by index, each once, and all between its first and its last; none are
 /// expected outside that range. Nobody gets an event for what was not written, and all watchers are told the same.
-import JSON
-
 public enum WatchJudge {
     /// Arrivals come unasked; no client waits for one.
     static let eventFunction = "event"

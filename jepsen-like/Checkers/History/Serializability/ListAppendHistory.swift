@@ -1,11 +1,11 @@
+import JSON
+
 /// The transactions of a list-append workload, taken apart: what was appended where, and what the reads saw.
 ///
 /// `txn` was asked for an array of `["append", key, value]` and `["r", key, null]`, and was answered with the same
 /// array with the lists in place of the nulls. Others ask for `["r", key]` as well.
 ///
 /// Keys are translated to small numbers. The only check here is that the history can be read.
-import JSON
-
 struct ListAppendHistory {
     /// What most of the work needs to know of a call; the calls themselves are large.
     struct Transaction {

@@ -1,11 +1,11 @@
+import JSON
+
 /// Whether transactions that append to lists and read them were strictly serializable.
 ///
 /// The idea is Elle's (Kingsbury and Alvaro 2020): unique appends make every read tell the whole history of its key, so
 /// the dependencies between transactions are known and not guessed, and an anomaly is a cycle among them.
 ///
 /// A history whose appends are not unique is not judged.
-import JSON
-
 public enum ListAppendJudge {
     /// - Parameter calls: `txn` alone; see `ListAppendHistory`.
     public static func judge(_ calls: [Call]) -> Judgement {

@@ -1,11 +1,11 @@
+import JSON
+
 /// In which order each list grew, and everything about it that is wrong by itself.
 ///
 /// A list only grows, so all reads of a key are prefixes of one order, the longest of them. What was appended but
 /// never seen comes after all that was.
 ///
 /// The anomalies found here need no graph. No order is guessed for a key whose reads contradict each other.
-import JSON
-
 struct ListAppendVersions {
     struct Key {
         /// The appends, as places in the history's; -1 for a value that nobody appended.

@@ -1,3 +1,5 @@
+import JSON
+
 /// Checks that every memory of the title workload that was acknowledged, and not deleted or overwritten, is in every
 /// store at the end. Stores that agree with each other prove nothing here.
 ///
@@ -9,8 +11,6 @@
 ///   have an earlier text, from the archive of the other node.
 /// - S30, S31: if one of a v0.6.3 node's pushes in the namespace was not confirmed, a memory may be lost that this node
 ///   renamed, or stored under an id that it had deleted.
-import JSON
-
 public enum TitleJudge {
     /// The input is `TitleWrite.json`. The output has the memory's id and the `TitleWrite.Outcome`.
     public static let writeFunction = "title-write"

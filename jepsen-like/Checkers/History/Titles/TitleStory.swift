@@ -1,9 +1,9 @@
+import JSON
+
 /// One client that stores, edits, renames, swaps, deletes, archives, restores and imports a few titles of a namespace.
 ///
 /// It sends one request at a time, so the last text of every memory is known. The harness and the mesh simulator both
 /// drive it.
-import JSON
-
 public struct TitleStory: Sendable {
     private static let titles = ["blue", "green", "red"]
     /// The title that a memory has in the middle of a swap.

@@ -1,4 +1,5 @@
-/// One request of the title workload, and how it is sent to a Mneme store or a v0.6.3 node.
+// One request of the title workload, and how it is sent to a Mneme store or a v0.6.3 node.
+
 import JSON
 
 /// A live memory as the title workload compares it.
