@@ -1,59 +1,93 @@
-# The commands of this project. `make` alone lists them.
-# Each one installs the Debian packages it needs (only when they are missing, which takes root or sudo) and builds what
-# it runs, so that it works on a clean clone with nothing else typed.
+# `make` alone lists the targets. Each target builds what it runs and installs any missing Debian packages (which needs
+# root or sudo), so it works on a clean clone.
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
+# No target names a file.
+.PHONY: help $(shell awk -F: '/^[a-z-]+:.*\#\# / { print $$1 }' Makefile)
 
-# What SwiftPM needs beside the Swift toolchain: three libraries, and pkg-config to find them.
-BUILD_PACKAGES := libsqlite3-dev liblz4-dev libssl-dev pkg-config
-# What the tests speak TLS with.
-TEST_PACKAGES := openssl curl python3 jq sqlite3
-# What the measurement beside etcd needs on top.
-BENCH_PACKAGES := etcd-server etcd-client golang-go golang-etcd-server-dev
-
-RELEASE := .build/release/mneme
-# Passed on to `swift test`, e.g. make test TEST_ARGUMENTS='--filter RaftCoreTests'
-TEST_ARGUMENTS ?=
-# Passed on to the demo, the measurement and the fault runs, e.g. make bench ARGUMENTS=--quick
+# Options that you can set, for example `make bench ARGUMENTS=--quick`.
 ARGUMENTS ?=
-# What lets the harness cut the network of the kernel itself; used by root only.
-NAMESPACE_PACKAGES := iproute2 nftables
-# Between the stores and to those beside the cluster, and to the nodes of the cluster itself.
-MESH_FAULTS := stores-cut,stores-kill,stores-trouble,kill,transfer
-# What makes the packages. ICU is there for its licence alone: Foundation has its own copy inside, without that text.
-PACKING_PACKAGES := dpkg-dev python3 ca-certificates libicu-dev
-# What tries them: clean systems, and containers without an engine. Helm and Docker Compose 2 are not in Debian 12.
-TRYING_PACKAGES := debootstrap systemd-container skopeo umoci procps dnsmasq-base iproute2 python3-yaml
-# The cache that the models are fetched into and packed from, or "none".
+TEST_ARGUMENTS ?=
+MUTANT_ARGUMENTS ?= --trials 3
+# The cache directory from which `make packages` takes the models, or "none".
 PACKED_MODEL ?= .build/packed
+
+BUILD_PACKAGES := libsqlite3-dev liblz4-dev libssl-dev pkg-config
+TEST_PACKAGES := openssl curl python3 jq sqlite3 gcc
+BENCH_PACKAGES := etcd-server etcd-client golang-go golang-etcd-server-dev
+# For network partitions in the kernel, which only root can create.
+NAMESPACE_PACKAGES := iproute2 nftables
+# ICU is needed only for its licence text, which Foundation's built-in copy lacks.
+PACKING_PACKAGES := dpkg-dev python3 ca-certificates libicu-dev
+# For clean systems and for containers without an engine. Debian 12 has neither Helm nor Docker Compose 2.
+TRYING_PACKAGES := debootstrap systemd-container skopeo umoci procps dnsmasq-base iproute2 python3-yaml
+
+DEBUG := .build/debug/mneme
+RELEASE := .build/release/mneme
+# `scripts/test` appends each skipped test and its reason to this file.
+SKIPPED := .build/skipped-tests.txt
+SERIAL_TESTS := ^(API|Client|ClusterTools|Drills|EndToEnd|Federation|HTTPServer|LegacyPeer|MCP|MCPRelay|MnemeHTTPClient|ModelHub|PersonalNode|Server|Webhooks)Tests\.|TCPTransportTests|PeerMembershipTests|HostilePeerTests|TLSTests
+TEST_MODELS := all-MiniLM-L6-v2 ms-marco-MiniLM-L6-v2 all-MiniLM-L12-v2
 MULTILINGUAL_MODEL := paraphrase-multilingual-mpnet-base-v2
 MULTILINGUAL_RERANKER := mmarco-mMiniLMv2-L12-H384-v1
-# Passed on to the run over the mutants.
-MUTANT_ARGUMENTS ?= --trials 3
+# Faults between federated stores, and faults in the cluster's own nodes.
+MESH_FAULTS := stores-cut,stores-kill,stores-trouble,kill,transfer
 
-.PHONY: packages try-packages
-.PHONY: help demo test lint format build harness bench chaos matrix cases power failover mesh mesh-chaos mesh-titles mesh-sim sim explore mutants mutants-real membership upgrade \
-    small-disks agents mcp-clients freshness fuzz model eval setup clean
+help:
+	@awk -F':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } /^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' Makefile
 
-help: ## list the commands
-	@awk -F':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' Makefile
+##@ First steps
 
-demo: build ## build, boot three nodes, kill the leader while writing, verify that nothing acknowledged was lost
-	@$(RELEASE) demo $(ARGUMENTS)
+demo: debug ## start three nodes, write through each, kill the leader and verify that no write was lost
+	@$(DEBUG) demo $(ARGUMENTS)
 
-# Real processes and sockets after the rest: they wait with deadlines, and the searches before them take every core.
-test: setup ## run every test
+# Tests that start processes or open sockets run last, one at a time: they have deadlines, and the simulations in the
+# first group use every core.
+test: setup ## run the tests and list any that were skipped; TEST_ARGUMENTS='--filter RaftCoreTests' selects some
 	@scripts/packages debian $(TEST_PACKAGES)
 	@scripts/packages fetch
 ifeq ($(TEST_ARGUMENTS),)
-	@scripts/test --skip 'EndToEndTests|ServerTests|TCPTransportTests|PeerMembershipTests|HostilePeerTests|FormerPeerTests|TLSTests'
-	@scripts/test --skip-build --no-parallel --filter 'EndToEndTests|ServerTests|TCPTransportTests|PeerMembershipTests|HostilePeerTests|FormerPeerTests|TLSTests'
+	@scripts/swift build --build-tests
+	@jepsen-like/Shims/tests/run
+	@rm -f $(SKIPPED)
+	@scripts/test --skip-build --skip '$(SERIAL_TESTS)'
+	@scripts/test --skip-build --no-parallel --filter '$(SERIAL_TESTS)'
+	@echo "Skipped tests: $$(wc -l < $(SKIPPED))"; cat $(SKIPPED)
 else
 	@scripts/test $(TEST_ARGUMENTS)
 endif
 
-lint: ## check the format of every Swift file, and the rules of the house
+##@ Build
+
+build: setup ## build the optimised executable, .build/release/mneme
+	@scripts/packages fetch
+	scripts/swift build -c release --product mneme
+	@ln -sf mneme .build/release/ai-memory
+
+debug: setup ## build the unoptimised executable, .build/debug/mneme
+	@scripts/packages fetch
+	scripts/swift build --product mneme
+
+model: build ## download the embedding model and the reranker; MODELS=e5-small-v2 selects others
+	@$(RELEASE) model fetch $(MODELS)
+
+openapi: debug ## regenerate docs/openapi.json from the route table
+	@scripts/packages debian python3
+	@python3 Tests/Integration/ExternalTools/openapi.py $(DEBUG) --write
+
+format: ## format every Swift file
+	swift format --in-place --recursive --configuration .swift-format Sources Tests jepsen-like bench Package.swift
+
+setup: ## install the Debian packages that the build needs
+	@scripts/packages debian $(BUILD_PACKAGES)
+
+clean: ## remove all build products
+	rm -rf .build .build-mutants dist bench/etcd/etcd-load
+
+##@ Test
+
+lint: ## check formatting, import rules, mutant patches and the bug catalogue
 	swift format lint --strict --recursive --configuration .swift-format Sources Tests jepsen-like bench Package.swift
 	@scripts/tidy --self-test
 	@scripts/tidy
@@ -61,152 +95,40 @@ lint: ## check the format of every Swift file, and the rules of the house
 	@command -v python3 > /dev/null || scripts/packages debian python3
 	@scripts/catalogue
 
-format: ## rewrite every Swift file in the project's format
-	swift format --in-place --recursive --configuration .swift-format Sources Tests jepsen-like bench Package.swift
+test-models: debug ## download the three models (315 MB) that the model parity tests of `make test` need
+	@XDG_CACHE_HOME="$(CURDIR)/.build/test-models" $(DEBUG) model fetch $(TEST_MODELS)
 
-build: setup ## build the optimised executable, .build/release/mneme
-	@scripts/packages fetch
-	scripts/swift build -c release --product mneme
-	@ln -sf mneme .build/release/ai-memory
-
-packages: build ## make the Debian package, the archive, the image, the chart and the compose file, in dist/
-	@scripts/packages debian $(PACKING_PACKAGES)
-	@[ "$(PACKED_MODEL)" = none ] || XDG_CACHE_HOME="$$(realpath -m "$(PACKED_MODEL)")" $(RELEASE) model fetch
-	@packaging/build .build/release "$(PACKED_MODEL)" dist
-
-try-packages: packages ## as root: install, upgrade and remove them in clean systems; ARGUMENTS=deb for one part
-	@scripts/packages debian $(TRYING_PACKAGES)
-	@packaging/try/run dist $(ARGUMENTS)
-
-bench: build ## measure three nodes beside a three-node etcd, and the vector index beside others; ARGUMENTS=--quick
-	@scripts/packages debian $(BENCH_PACKAGES)
-	scripts/swift build -c release --product ann-bench
-	cd bench/etcd && GO111MODULE=off GOPATH=/usr/share/gocode GOFLAGS= go build -o etcd-load .
-	@bench/run $(ARGUMENTS)
-
-model: build ## fetch the embedding model and the reranker from huggingface.co; MODELS=e5-small-v2 for others
-	@$(RELEASE) model fetch $(MODELS)
-
-eval: build model ## ask questions with known answers, for each ranking, before and after use; ARGUMENTS=--quick
-	scripts/swift build -c release --product mneme-eval
-	@.build/release/mneme-eval --serve $(RELEASE) $(ARGUMENTS)
-
-.PHONY: eval-languages
-eval-languages: build ## the same questions in eleven languages and across two, with the multilingual models (1.6 GB)
-	@$(RELEASE) model fetch $(MULTILINGUAL_MODEL) $(MULTILINGUAL_RERANKER)
-	scripts/swift build -c release --product mneme-eval
-	@MNEME_MODEL=$(MULTILINGUAL_MODEL) .build/release/mneme-eval --serve $(RELEASE) --languages --split held-out \
-	    --modes keyword,vector,default,rerank --rounds 0 $(ARGUMENTS)
-
-harness: build ## build mneme-jepsen, which breaks real clusters, and what it needs
-	scripts/swift build -c release --product mneme-jepsen
-	scripts/swift build -c release --product DiskShim
-	scripts/swift build -c release --product ClockShim
-	@if [ "$$(id -u)" = 0 ]; then scripts/packages debian $(NAMESPACE_PACKAGES); fi
-
-chaos: harness ## hurt real clusters for five minutes, and check every promise; ARGUMENTS=--tls, or --namespaces for root
-	@.build/release/mneme-jepsen chaos $(ARGUMENTS)
-	@.build/release/mneme-jepsen cases --only D1,D2,D3,D4,D5,D6
-
-matrix: harness ## every workload under every mix of faults: an hour; ARGUMENTS='--seconds 20' for less
-	scripts/swift build -c release --product mneme-former-peer
-	@.build/release/mneme-jepsen matrix $(ARGUMENTS)
-
-small-disks: harness ## an hour of chaos for three nodes on disks that hold 2.5 times their data; ARGUMENTS='--seconds 20' for less
-	@.build/release/mneme-jepsen chaos --small-disks 96 --nodes 3 --rate 40 --seconds 450 $(ARGUMENTS)
-
-cases: harness ## the situations in which systems that keep the last write lose data
-	@.build/release/mneme-jepsen cases $(ARGUMENTS)
-
-agents: harness ## ten agents start at once on one empty directory, and store while they and their node are killed
-	@.build/release/mneme-jepsen agents $(ARGUMENTS)
-
-mcp-clients: build ## call all MCP tools with the official Python client, which is fetched by pip
-	@scripts/packages debian python3 python3-venv
-	@Tests/Integration/MCPSession/official
-
-.PHONY: try-client
-try-client: build ## build a program in another package on MnemeClient, without and with TLS, and run it
-	@scripts/try-client $(RELEASE)
-
-console: build model ## use the console in Chromium and check its accessibility; ARGUMENTS=--pictures renews those of the docs
-	@scripts/packages debian python3 python3-venv chromium fonts-inter pngquant
-	@Tests/Integration/Console/run browse.py $(ARGUMENTS)
-
-console-speed: build ## time from a key to its results in the console, with 100 000 memories; ARGUMENTS=--model
-	@scripts/packages debian python3 python3-venv chromium
-	@Tests/Integration/Console/run speed.py $(ARGUMENTS)
-
-.PHONY: console console-speed
-
-.PHONY: openapi try-openapi try-monitoring
-openapi: setup ## write docs/openapi.json from the table of routes
-	@scripts/packages debian python3
-	scripts/swift build --product mneme
-	@python3 Tests/Integration/ExternalTools/openapi.py .build/debug/mneme --write
-
-try-openapi: build ## validate docs/openapi.json, generate a client from it and run that; the tools are fetched by pip
-	@scripts/packages debian python3 python3-venv
-	@scripts/try-openapi $(RELEASE)
-
-try-monitoring: build ## let Prometheus watch three nodes with the shipped alerts and dashboard, and kill two of them
-	@scripts/packages debian python3 prometheus
-	@python3 Tests/Integration/ExternalTools/monitoring.py $(RELEASE)
-
-power: harness ## cut the power of all nodes a hundred times, and look for every acknowledged write
-	@.build/release/mneme-jepsen power $(ARGUMENTS)
-
-failover: build ## kill -9 the leader under load, again and again, and measure until the next write
-	@$(RELEASE) drill kill-leader --repetitions 20 $(ARGUMENTS)
-
-mesh: setup ## put real nodes beside nodes of v0.6.3: away, hanging, an hour apart, ten thousand rows of one time
+mesh: setup ## run all federation tests, including the four slow ones that `make test` skips
 	@scripts/packages fetch
 	@MNEME_MESH=1 scripts/test --no-parallel --filter FederationTests
 
-mesh-chaos: harness ## a cluster, a single node and two of v0.6.3 tell each other everything, with faults; all have to agree at the end
-	scripts/swift build -c release --product mneme-former-peer
-	@.build/release/mneme-jepsen run --workload mesh --nodes 3 --rate 60 --faults $(MESH_FAULTS) $(ARGUMENTS)
+console: build model ## test the console in Chromium, including accessibility; ARGUMENTS=--pictures renews the screenshots
+	@scripts/packages debian python3 python3-venv chromium fonts-inter pngquant
+	@Tests/Integration/Console/run browse.py $(ARGUMENTS)
 
-mesh-titles: harness ## reuse and swap titles across the same stores, without and with delay; no acknowledged memory may be lost
-	scripts/swift build -c release --product mneme-former-peer
-	@for workload in titles titles-delayed; do \
-	    .build/release/mneme-jepsen run --workload $$workload --nodes 3 --faults $(MESH_FAULTS),stores-reject $(ARGUMENTS) || exit; \
-	done
+mcp-clients: build ## call every MCP tool with the official Python client
+	@scripts/packages debian python3 python3-venv
+	@Tests/Integration/MCPSession/official
 
-mesh-sim: setup ## the same workload on virtual time; ARGUMENTS='--seed 7 --trace' for one seed
-	@scripts/packages fetch
-	scripts/swift build -c release --product mneme-mesh-sim
-	@.build/release/mneme-mesh-sim $(or $(ARGUMENTS),--count 500)
+try-client: build ## build and run another package that uses MnemeClient, with and without TLS
+	@scripts/try-client $(RELEASE)
 
-explore: setup ## drive the consensus core through every interleaving of small clusters
-	@scripts/packages fetch
-	scripts/swift build -c release --product mneme-sim
-	@.build/release/mneme-sim explore $(ARGUMENTS)
+try-openapi: build ## validate docs/openapi.json, generate a client from it and run the client
+	@scripts/packages debian python3 python3-venv
+	@scripts/try-openapi $(RELEASE)
 
-mutants: setup ## inject one bug at a time and see that it is caught; MUTANT_ARGUMENTS='--trials 20' for the full table
-	@scripts/packages fetch
-	scripts/mutants build mneme-sim
-	@.build-mutants/release/mneme-sim mutants $(MUTANT_ARGUMENTS)
+try-monitoring: build ## test the shipped alerts and dashboard with Prometheus while two of three nodes are killed
+	@scripts/packages debian python3 prometheus
+	@python3 Tests/Integration/ExternalTools/monitoring.py $(RELEASE)
 
-fuzz: setup ## a million hostile inputs to the decoders, to the full-text queries and to the HTTP routes
+fuzz: setup ## send a million generated inputs to the decoders, full-text queries and HTTP routes
 	@scripts/packages fetch
 	scripts/swift build -c release --product mneme-fuzz
 	@.build/release/mneme-fuzz $(ARGUMENTS)
 
-mutants-real: harness ## real nodes with one bug after another, which the harness has to find from outside
-	scripts/mutants build mneme
-	@.build/release/mneme-jepsen mutants --mneme .build-mutants/release/mneme $(ARGUMENTS)
+##@ Simulation
 
-membership: build ## change all of a cluster of five under load, and check every write and read
-	@$(RELEASE) drill membership $(ARGUMENTS)
-
-freshness: build ## store, update and delete through one node, recall through another at once: no miss, no ghost
-	@$(RELEASE) drill freshness $(ARGUMENTS)
-
-upgrade: build ## bring a cluster of an earlier build to this one under load, and check every write and read
-	@jepsen-like/mixed-versions.sh $(ARGUMENTS)
-
-sim: setup ## simulate clusters with faults; ARGUMENTS='--seeds 1..100 --profile member' for a choice
+sim: setup ## simulate clusters with faults; ARGUMENTS='--seeds 1..100 --profile member' selects runs
 	@scripts/packages fetch
 	scripts/swift build -c release --product mneme-sim
 	@.build/release/mneme-sim bench
@@ -217,8 +139,104 @@ sim: setup ## simulate clusters with faults; ARGUMENTS='--seeds 1..100 --profile
 	@.build/release/mneme-sim store --small-disks --seeds 1..40
 	@.build/release/mneme-sim promises --seeds 1..100
 
-setup: ## install the Debian packages that the build needs, if they are missing
-	@scripts/packages debian $(BUILD_PACKAGES)
+explore: setup ## model-check the Raft core on small clusters
+	@scripts/packages fetch
+	scripts/swift build -c release --product mneme-sim
+	@.build/release/mneme-sim explore $(ARGUMENTS)
 
-clean: ## remove everything that was built
-	rm -rf .build .build-mutants dist bench/etcd/etcd-load
+mutants: setup ## inject one bug at a time and check that the simulator finds it; MUTANT_ARGUMENTS='--trials 20'
+	@scripts/packages fetch
+	scripts/mutants build mneme-sim
+	@.build-mutants/release/mneme-sim mutants $(MUTANT_ARGUMENTS)
+
+mesh-sim: setup ## simulate that workload on virtual time; ARGUMENTS='--seed 7 --trace' runs one seed
+	@scripts/packages fetch
+	scripts/swift build -c release --product mneme-mesh-sim
+	@.build/release/mneme-mesh-sim $(or $(ARGUMENTS),--count 500)
+
+##@ Fault injection on real processes
+
+harness: build ## build mneme-jepsen, the fault-injection harness
+	scripts/swift build -c release --product mneme-jepsen
+	scripts/swift build -c release --product DiskShim
+	scripts/swift build -c release --product ClockShim
+	@if [ "$$(id -u)" = 0 ]; then scripts/packages debian $(NAMESPACE_PACKAGES); fi
+
+chaos: harness ## inject faults into real clusters for five minutes; ARGUMENTS=--tls, or --namespaces as root
+	@.build/release/mneme-jepsen chaos $(ARGUMENTS)
+	@.build/release/mneme-jepsen cases --only D1,D2,D3,D4,D5,D6
+
+cases: harness ## run the scenarios in which last-writer-wins systems lose data
+	@.build/release/mneme-jepsen cases $(ARGUMENTS)
+
+matrix: harness ## run every workload under every mix of faults (an hour); ARGUMENTS='--seconds 20' shortens it
+	scripts/swift build -c release --product mneme-former-peer
+	@.build/release/mneme-jepsen matrix $(ARGUMENTS)
+
+power: harness ## simulate power loss on all nodes 100 times and check every acknowledged write
+	@.build/release/mneme-jepsen power $(ARGUMENTS)
+
+small-disks: harness ## run chaos for an hour on disks that hold 2.5 times their data
+	@.build/release/mneme-jepsen chaos --small-disks 96 --nodes 3 --rate 40 --seconds 450 $(ARGUMENTS)
+
+agents: harness ## start ten agents on one empty directory, and kill them and their node while they write
+	@.build/release/mneme-jepsen agents $(ARGUMENTS)
+
+membership: build ## replace every member of a five-node cluster under load
+	@$(RELEASE) drill membership $(ARGUMENTS)
+
+upgrade: build ## upgrade a cluster from an earlier build under load
+	@jepsen-like/mixed-versions.sh $(ARGUMENTS)
+
+freshness: build ## check that recall through one node sees each write through another at once
+	@$(RELEASE) drill freshness $(ARGUMENTS)
+
+mesh-chaos: harness ## federate a cluster, a single node and two v0.6.3 peers under faults, and check that they converge
+	scripts/swift build -c release --product mneme-former-peer
+	@.build/release/mneme-jepsen run --workload mesh --nodes 3 --rate 60 --faults $(MESH_FAULTS) $(ARGUMENTS)
+
+mesh-titles: harness ## reuse and swap titles across federated stores, and check that no memory is lost
+	scripts/swift build -c release --product mneme-former-peer
+	@for workload in titles titles-delayed; do \
+	    .build/release/mneme-jepsen run --workload $$workload --nodes 3 --faults $(MESH_FAULTS),stores-reject $(ARGUMENTS) || exit; \
+	done
+
+mutants-real: harness ## inject one bug at a time into real nodes and check that the harness finds it
+	scripts/mutants build mneme
+	@.build/release/mneme-jepsen mutants --mneme .build-mutants/release/mneme $(ARGUMENTS)
+
+##@ Benchmarks
+
+bench: build ## compare three nodes with etcd, and the vector index with other libraries; ARGUMENTS=--quick
+	@scripts/packages debian $(BENCH_PACKAGES)
+	scripts/swift build -c release --product ann-bench
+	cd bench/etcd && GO111MODULE=off GOPATH=/usr/share/gocode GOFLAGS= go build -o etcd-load .
+	@bench/run $(ARGUMENTS)
+
+failover: build ## kill the leader under load 20 times and measure the time until the next write
+	@$(RELEASE) drill kill-leader --repetitions 20 $(ARGUMENTS)
+
+eval: build model ## measure recall quality for each ranking; ARGUMENTS=--quick
+	scripts/swift build -c release --product mneme-eval
+	@.build/release/mneme-eval --serve $(RELEASE) $(ARGUMENTS)
+
+eval-languages: build ## measure recall quality in eleven languages with the multilingual models (1.6 GB)
+	@$(RELEASE) model fetch $(MULTILINGUAL_MODEL) $(MULTILINGUAL_RERANKER)
+	scripts/swift build -c release --product mneme-eval
+	@MNEME_MODEL=$(MULTILINGUAL_MODEL) .build/release/mneme-eval --serve $(RELEASE) --languages --split held-out \
+	    --modes keyword,vector,default,rerank --rounds 0 $(ARGUMENTS)
+
+console-speed: build ## measure search latency in the console with 100 000 memories; ARGUMENTS=--model
+	@scripts/packages debian python3 python3-venv chromium
+	@Tests/Integration/Console/run speed.py $(ARGUMENTS)
+
+##@ Packaging
+
+packages: build ## build the Debian package, archive, image, chart and compose file in dist/
+	@scripts/packages debian $(PACKING_PACKAGES)
+	@[ "$(PACKED_MODEL)" = none ] || XDG_CACHE_HOME="$$(realpath -m "$(PACKED_MODEL)")" $(RELEASE) model fetch
+	@packaging/build .build/release "$(PACKED_MODEL)" dist
+
+try-packages: packages ## as root: install, upgrade and remove the packages in clean systems; ARGUMENTS=deb selects one
+	@scripts/packages debian $(TRYING_PACKAGES)
+	@packaging/try/run dist $(ARGUMENTS)
