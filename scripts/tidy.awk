@@ -30,8 +30,23 @@ function codeOf(text,    result, place) {
     return text
 }
 
-function wall(rooms, modules, message) {
-    if (index(code, "import ") && file ~ ("^(Sources|jepsen-like)/(" rooms ")/") && code ~ ("import (" modules ")$")) report("room", FNR, message)
+# The rules come from scripts/import-rules.txt, whose path is in the variable `rules`.
+BEGIN {
+    while ((getline entry < rules) > 0) {
+        if (entry ~ /^(#|$)/) continue
+        split(entry, field, /  +/)
+        ruleCount++
+        ruleFolders[ruleCount] = field[1]; ruleModules[ruleCount] = field[2]; ruleReason[ruleCount] = field[3]
+    }
+}
+
+function checkImport(module,    number, folders, count, each) {
+    for (number = 1; number <= ruleCount; number++) {
+        if (module !~ ("^(" ruleModules[number] ")$")) continue
+        count = split(ruleFolders[number], folders, ",")
+        for (each = 1; each <= count; each++)
+            if (index(file, folders[each] "/") == 1) { report("imports", FNR, ruleReason[number]); return }
+    }
 }
 
 function commented(text) { return text ~ /\/\// || previous ~ /^[ \t]*\/\// }
@@ -98,28 +113,9 @@ FNR == 1 {
     if ((isCore || isApply) && code ~ /(\.random\(|\.shuffled?\(|\.randomElement\()/ && code !~ /using:/)
         report("impure", FNR, "randomness comes from an injected generator here")
 
-    # SwiftPM lets a target import whatever happens to be built, so the walls of docs/architecture.md are held here.
-    wall("Raft", "StateMachine|Service|Operations|Server|Client|HTTP|CSQLite|JSON", "consensus knows entries as bytes only")
-    wall("StateMachine", "Raft.*|Service|Operations|Server|Client|HTTP|NIO.*|Embedding", "the store knows neither consensus, network nor models")
-    wall("Client|ClusterTools|Drills|PersonalNode|MCPInstall", "Raft.*|Service|Operations|API|Server|StateMachine|CSQLite", "a client knows the public API only")
-    wall("MnemeClient|Client|Exchange|Securing|JSON", "TLS|Signing|COpenSSL|CSQLite|CLZ4|Logging|ArgumentParser", "the client library needs NIO and nothing else")
-    wall("WebConsole|ConsoleBridge", "Raft.*|StateMachine|Service|Operations|API|Server", "the console knows the public API only")
-    wall("Backup|BackupFile", "Raft.*|Service|Operations|API|Server|StateMachine|CSQLite", "a backup is taken without knowing what is in it")
-    wall("MCPRelay", "Raft.*|StateMachine|Service|CSQLite|API|Server", "a session opens no store")
-    wall("Commands", "Raft.*|StateMachine|Service|Operations|CSQLite|API|Server", "a command opens no store")
-    wall("Import", "Raft.*|Service|Operations|API|Server|StateMachine", "a client knows the public API only")
-    wall("HTTP|Exchange|TLS", "Raft.*|StateMachine|Service|Operations|Forms|API|Server|JSON", "a connection does not know what is said on it")
-    wall("Service|Operations", "Raft|RaftTCP|CSQLite|HTTP|NIOHTTP1|Forms|API|Server", "operations know no surface and no log")
-    wall("API|Forms|MCP", "Raft.*|StateMachine|Service|CSQLite|NIO.*|Server|Federation|Webhooks", "a surface knows operations only")
-    wall("Federation|Webhooks", "RaftTCP|CSQLite|API|Server", "whoever tells others goes through the service")
-    wall("VectorIndex|Embedding", "Raft.*|StateMachine|CSQLite", "vectors know no rows")
-    wall("ModelHub", "Raft.*|StateMachine|Service|Operations|Server|Client", "fetching a model needs no node")
-    wall("StoreMachine|Simulator|Raft/Node|Raft/Log|Judges|Report", "NIO.*|RaftTCP|HTTP|Client|Server", "this runs without a network")
-    wall("Harness|Judges|Report|Intake", "Raft.*|StateMachine|Service|Operations|API|Server", "this knows no node from inside")
-    wall("FormerPeer", "Raft.*|StateMachine|Operations|Forms|HTTP|Exchange|Client|Intake", "the model shares only JSON with what it judges")
-    wall("Server", "Drills|Measurements|ClusterTools|Client", "a node uses none of the tools")
-    if (file ~ /^Sources\/(API|Forms|MCP|MCPRelay)\// && code ~ /MemoryService|MemoryStore|StoreReader|CommandEnvelope/)
-        report("room", FNR, "a surface reaches the store through an operation")
+    if (match(code, /(^|[ \t])import [A-Za-z0-9_]+$/)) checkImport(substr(code, match(code, /[A-Za-z0-9_]+$/)))
+    if (file ~ /^Sources\/(Server\/(API|APICodec|MCP)|CLI\/MCPRelay)\// && code ~ /MemoryService|MemoryStore|StoreReader|CommandEnvelope/)
+        report("imports", FNR, "an interface reaches the store only through an operation")
 
     # Length of functions: from the line of the opening brace to the line of the closing one.
     if (code ~ /(^|[ \t])(func [^ ]|init[?]?[<(]|deinit([ \t]|$))/ && code !~ /(self|super)\.init/ && code !~ /[.=][ \t]*init\(/) {
