@@ -25,12 +25,14 @@ let support: [Target] = [
     .systemLibrary(
         name: "COpenSSL", path: "Sources/Support/COpenSSL", pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
     .target(name: "CChecksum", path: "Sources/Support/CChecksum"),
+    .target(name: "Version", path: "Sources/Support/Version"),
     .target(name: "JSON", path: "Sources/Support/JSON"),
     .target(name: "TextFormats", path: "Sources/Support/TextFormats"),
     .target(name: "Posix", path: "Sources/Support/Posix"),
     .target(name: "MnemeCrypto", dependencies: ["COpenSSL", "JSON", "TextFormats"], path: "Sources/Support/Crypto"),
     .target(
-        name: "BackupFormat", dependencies: ["COpenSSL", "JSON", "TextFormats"], path: "Sources/Support/BackupFormat"),
+        name: "BackupFormat", dependencies: ["JSON", "MnemeCrypto", "TextFormats"], path: "Sources/Support/BackupFormat"
+    ),
     .target(name: "Failpoint", path: "Sources/Support/Failpoint", swiftSettings: mutants),
     .target(name: "TLS", dependencies: ["COpenSSL", "MnemeTLSInterface", nioCore], path: "Sources/Support/TLS"),
     .target(
@@ -39,8 +41,11 @@ let support: [Target] = [
     // These two have a prefix because they are compiled into the programs that use `MnemeClient`.
     .target(name: "MnemeTLSInterface", dependencies: [nioCore], path: "Sources/Support/TLSInterface"),
     .target(
-        name: "MnemeHTTPClient", dependencies: ["MnemeTLSInterface", nioCore, nioPosix],
+        name: "MnemeHTTPClient", dependencies: ["MnemeTLSInterface", nioCore, nioHTTP, nioPosix],
         path: "Sources/Support/HTTPClient"),
+    .target(
+        name: "LegacySync", dependencies: ["MnemeHTTPClient", "MnemeTLSInterface", "TextFormats", nioCore],
+        path: "Sources/Support/LegacySync"),
 ]
 
 /// Consensus. `RaftCore` is a separate target without dependencies, so that the compiler keeps it free of I/O.
@@ -64,16 +69,15 @@ let stateMachine: [Target] = [
         name: "VectorIndex", dependencies: ["CChecksum", "CVectorKernels"], path: "Sources/StateMachine/VectorIndex"),
     .target(
         name: "StateMachine",
-        dependencies: [
-            "COpenSSL", "CPageChecksums", "CSQLite", "Failpoint", "JSON", "MnemeCrypto", "TextFormats", "VectorIndex",
-        ], path: "Sources/StateMachine", exclude: ["CPageChecksums", "CVectorKernels", "VectorIndex"]),
+        dependencies: ["CPageChecksums", "CSQLite", "Failpoint", "JSON", "MnemeCrypto", "TextFormats", "VectorIndex"],
+        path: "Sources/StateMachine", exclude: ["CPageChecksums", "CVectorKernels", "VectorIndex"]),
 ]
 
 /// Model inference and model downloads.
 let embedding: [Target] = [
     .target(name: "CTensorKernels", path: "Sources/Embedding/CTensorKernels"),
     .target(
-        name: "Embedding", dependencies: ["COpenSSL", "CTensorKernels", "JSON"], path: "Sources/Embedding/Inference"),
+        name: "Embedding", dependencies: ["CTensorKernels", "JSON", "MnemeCrypto"], path: "Sources/Embedding/Inference"),
     .target(
         name: "ModelHub", dependencies: ["Embedding", "MnemeHTTPClient", nioCore, nioPosix],
         path: "Sources/Embedding/ModelHub"),
@@ -81,7 +85,9 @@ let embedding: [Target] = [
 
 /// The HTTP API client. Other packages import it as `MnemeClient`.
 let client: [Target] = [
-    .target(name: "Client", dependencies: ["JSON", "MnemeHTTPClient", nioCore, nioPosix], path: "Sources/Client/Core"),
+    .target(
+        name: "Client", dependencies: ["JSON", "MnemeHTTPClient", "MnemeTLSInterface", nioCore, nioPosix],
+        path: "Sources/Client/Core"),
     .target(
         name: "MnemeClient", dependencies: ["Client", "JSON", .target(name: "TLS", condition: .when(traits: ["TLS"]))],
         path: "Sources/Client/MnemeClient"),
@@ -93,13 +99,19 @@ let server: [Target] = [
     .target(name: "Service", dependencies: ["RaftCore", "StateMachine"], path: "Sources/Server/Service"),
     .target(
         name: "Operations",
-        dependencies: ["BackupFormat", "Embedding", "JSON", "Service", "StateMachine", logging, nioPosix],
+        dependencies: [
+            "BackupFormat", "Embedding", "JSON", "MnemeHTTPClient", "Service", "StateMachine", logging, nioPosix,
+        ],
         path: "Sources/Server/Operations"),
     .target(name: "APICodec", dependencies: ["HTTPServer", "JSON", "Operations"], path: "Sources/Server/APICodec"),
-    .target(name: "MCP", dependencies: ["APICodec", "HTTPServer", "JSON", "Operations"], path: "Sources/Server/MCP"),
+    .target(
+        name: "MCP", dependencies: ["APICodec", "HTTPServer", "JSON", "Operations", "Version"],
+        path: "Sources/Server/MCP"),
     .target(
         name: "API",
-        dependencies: ["APICodec", "BackupFormat", "HTTPServer", "JSON", "MCP", "Operations", "WebConsole", logging],
+        dependencies: [
+            "APICodec", "BackupFormat", "HTTPServer", "JSON", "MCP", "Operations", "Version", "WebConsole", logging,
+        ],
         path: "Sources/Server/API"),
     .target(name: "CConsolePage", path: "Sources/Server/Console/CConsolePage", exclude: ["page"]),
     .target(
@@ -107,20 +119,19 @@ let server: [Target] = [
     .target(
         name: "Federation",
         dependencies: [
-            "APICodec", "JSON", "MnemeHTTPClient", "Operations", "Raft", "Service", "StateMachine", "TextFormats",
+            "APICodec", "JSON", "LegacySync", "MnemeHTTPClient", "Operations", "Service", "StateMachine", "TextFormats",
             "TLS", logging, nioCore,
         ], path: "Sources/Server/Federation"),
     .target(
         name: "Webhooks",
         dependencies: [
-            "JSON", "MnemeHTTPClient", "Operations", "Raft", "Service", "StateMachine", "TLS", logging, nioCore,
-            nioPosix,
+            "JSON", "MnemeHTTPClient", "Operations", "Service", "StateMachine", "TLS", logging, nioCore, nioPosix,
         ], path: "Sources/Server/Webhooks"),
     .target(
         name: "Server",
         dependencies: [
-            "API", "BackupFormat", "Embedding", "Federation", "HTTPServer", "JSON", "MCP", "Operations", "Posix",
-            "Raft", "RaftAdapter", "RaftTCP", "Service", "StateMachine", "TLS", "WebConsole", "Webhooks", logging,
+            "API", "BackupFormat", "Embedding", "Federation", "HTTPServer", "JSON", "Operations", "Posix", "Raft",
+            "RaftAdapter", "RaftTCP", "Service", "StateMachine", "TLS", "Version", "WebConsole", "Webhooks", logging,
             nioCore, nioPosix,
         ], path: "Sources/Server/Node"),
 ]
@@ -137,7 +148,10 @@ let commandLine: [Target] = [
         path: "Sources/CLI/PersonalNode"),
     .target(
         name: "Import",
-        dependencies: ["Client", "ClusterTools", "CSQLite", "JSON", "Posix", "TextFormats", "TLS", nioCore, nioPosix],
+        dependencies: [
+            "Client", "ClusterTools", "CSQLite", "JSON", "LegacySync", "MnemeHTTPClient", "Posix", "TextFormats", "TLS",
+            nioCore, nioPosix,
+        ],
         path: "Sources/CLI/Import"),
     .target(
         name: "MCPRelay",
@@ -148,7 +162,7 @@ let commandLine: [Target] = [
     .target(
         name: "LegacyCLI",
         dependencies: [
-            "APICodec", "Client", "ClusterTools", "COpenSSL", "Import", "JSON", "MCP", "MCPRelay", "PersonalNode",
+            "APICodec", "Client", "ClusterTools", "Import", "JSON", "MCP", "MCPRelay", "MnemeCrypto", "PersonalNode",
             "Posix", "TextFormats",
         ], path: "Sources/CLI/LegacyCLI"),
     .target(
@@ -165,7 +179,7 @@ let commandLine: [Target] = [
             "BackupFormat", "Benchmarks", "Client", "ClusterTools", "Doctor", "Drills", "Embedding", "Failpoint",
             "Federation", "Import", "JSON", "LegacyCLI", "MCP", "MCPRelay", "MnemeCrypto", "ModelHub", "Operations",
             "PersonalNode", "Posix", "Raft", "RaftCore", "RaftTCP", "Server", "StateMachine", "TextFormats", "TLS",
-            "WebConsole", argumentParser, logging,
+            "Version", "WebConsole", argumentParser, logging,
         ], path: "Sources/CLI/mneme", swiftSettings: mutants),
 ]
 
@@ -239,8 +253,8 @@ let tests: [Target] = [
     .testTarget(
         name: "TestSupport",
         dependencies: [
-            "API", "Client", "ClusterTools", "Harness", "HTTPServer", "JSON", "Operations", "Posix", "Raft", "Server",
-            "Service", "StateMachine", "Webhooks", logging, nioCore, nioPosix,
+            "API", "Client", "ClusterTools", "Harness", "HTTPServer", "JSON", "MCP", "Operations", "Posix", "Raft",
+            "Server", "Service", "StateMachine", "Webhooks", logging, nioCore, nioPosix,
         ]),
     .testTarget(
         name: "APITests",
@@ -248,7 +262,8 @@ let tests: [Target] = [
             "API", "Client", "Harness", "HTTPServer", "JSON", "MCP", "Operations", "Server", "Service", "StateMachine",
             "TestSupport", "TextFormats", "Webhooks", logging,
         ]),
-    .testTarget(name: "BackupFormatTests", dependencies: ["BackupFormat", "JSON", "RaftCore"]),
+    .testTarget(
+        name: "BackupFormatTests", dependencies: ["BackupFormat", "JSON", "MnemeCrypto", "RaftCore", "TextFormats"]),
     .testTarget(name: "ClientTests", dependencies: ["Client", "Harness", "JSON", "TestSupport"]),
     .testTarget(name: "ClusterToolsTests", dependencies: ["ClusterTools", "Drills", "Posix", "TestSupport"]),
     .testTarget(name: "DoctorTests", dependencies: ["Client", "Doctor", "JSON"]),
@@ -277,12 +292,13 @@ let tests: [Target] = [
     .testTarget(name: "HistoryCheckersTests", dependencies: ["HistoryCheckers", "JSON"]),
     .testTarget(name: "JSONTests", dependencies: ["JSON"]),
     .testTarget(name: "LegacyPeerTests", dependencies: ["JSON", "LegacyPeer"]),
+    .testTarget(name: "LegacySyncTests"),
     .testTarget(name: "MCPRelayTests", dependencies: ["ClusterTools", "Harness", "JSON", "MCPRelay", "Posix"]),
     .testTarget(
         name: "MCPTests", dependencies: ["API", "Harness", "HTTPServer", "JSON", "MCP", "Operations", "TestSupport"]),
+    .testTarget(name: "MnemeCryptoTests"),
     .testTarget(
-        name: "MnemeHTTPClientTests",
-        dependencies: ["Client", "MnemeHTTPClient", "RaftCore", "TestSupport", nioCore, nioPosix]),
+        name: "MnemeHTTPClientTests", dependencies: ["Client", "MnemeHTTPClient", "TestSupport", nioCore, nioPosix]),
     .testTarget(
         name: "ModelHubTests",
         dependencies: ["ClusterTools", "Embedding", "ModelHub", "Posix", "StateMachine", "TestSupport", "TextFormats"]),
@@ -302,14 +318,16 @@ let tests: [Target] = [
         ]),
     .testTarget(
         name: "SimulatorTests", dependencies: ["ModelChecker", "Raft", "RaftCore", "SimulationCheckers", "Simulator"]),
-    .testTarget(name: "StateMachineTests", dependencies: ["CSQLite", "JSON", "StateMachine", "VectorIndex"]),
+    .testTarget(
+        name: "StateMachineTests", dependencies: ["CSQLite", "JSON", "RaftCore", "StateMachine", "VectorIndex"]),
     .testTarget(
         name: "StoreSimulationTests",
         dependencies: ["JSON", "MeshSimulator", "Raft", "RaftAdapter", "Simulator", "StateMachine", "StoreSimulation"],
         exclude: ["Fixtures"]),
     .testTarget(
-        name: "TLSTests", dependencies: ["COpenSSL", "TestCertificates", "TLS", nioCore, nioEmbedded, nioPosix]),
-    .testTarget(name: "TextFormatsTests", dependencies: ["TextFormats"]),
+        name: "TLSTests",
+        dependencies: ["COpenSSL", "RaftCore", "TestCertificates", "TLS", nioCore, nioEmbedded, nioPosix]),
+    .testTarget(name: "TextFormatsTests", dependencies: ["RaftCore", "TextFormats"]),
     .testTarget(name: "VectorIndexTests", dependencies: ["CChecksum", "CVectorKernels", "VectorIndex"]),
     .testTarget(
         name: "WebhooksTests",

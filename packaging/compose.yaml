@@ -5,7 +5,7 @@
 name: mneme
 
 x-node: &node
-  image: ${MNEME_IMAGE:-mneme:0.1.0}
+  image: ${MNEME_IMAGE:-mneme:0.2.0}
   # The image comes from `docker load`. A registry's image of this name would be somebody else's.
   pull_policy: ${MNEME_PULL_POLICY:-never}
   # Each service adds its number as its command.

@@ -14,7 +14,7 @@ import Testing
     /// Short texts are among the worst, because the mean over many different tokens evens errors out.
     private static let texts = ["", "ok", "When do we deploy?", "parse() 東京 🙂"]
 
-    private static let folders = ModelFolders(environment: ProcessInfo.processInfo.environment)
+    private static let folders = ModelDirectory.folders
     private static let models = KnownModel.all.filter { $0.role == .embedder && folders.installed($0) != nil }
 
     @Test(.enabled(if: !models.isEmpty, ModelDirectory.explanation), .serialized, arguments: models)

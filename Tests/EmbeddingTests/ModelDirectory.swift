@@ -8,15 +8,19 @@ import Testing
 ///
 /// Nothing is downloaded: without a model, the tests that need it are skipped.
 enum ModelDirectory {
-    /// `MNEME_MODEL_DIR`, or where `make model` puts it.
-    static let path: String = {
-        let environment = ProcessInfo.processInfo.environment
-        return environment["MNEME_MODEL_DIR"] ?? "\(environment["HOME"] ?? "")/.cache/mneme/model"
+    /// The cache that `make test-models` fills, or the user's cache if that was not run.
+    static let folders: ModelFolders = {
+        let cache = URL(fileURLWithPath: #filePath + "/../../../.build/test-models").standardized.path
+        let exists = FileManager.default.fileExists(atPath: cache)
+        return ModelFolders(environment: exists ? ["XDG_CACHE_HOME": cache] : ProcessInfo.processInfo.environment)
     }()
+
+    static let path =
+        ProcessInfo.processInfo.environment["MNEME_MODEL_DIR"] ?? folders.folder(of: .defaultEmbedder) ?? ""
 
     static let isPresent = FileManager.default.fileExists(atPath: "\(path)/\(TextEmbedder.weightsName)")
 
-    static let explanation: Comment = "no model: run `make model`, or set MNEME_MODEL_DIR"
+    static let explanation: Comment = "no model: run `make test-models`"
 
     /// One for all tests: loading takes a fifth of a second, in a debug build more.
     static let shared = Result { try TextEmbedder(directory: path) }

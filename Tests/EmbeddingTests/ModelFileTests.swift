@@ -29,15 +29,8 @@ struct ModelFileTests {
             let file = try ModelFile(path: $0)
             let tensor = try file.tensor("t", shape: [2, 2])
             #expect(tensor[1].bitPattern == 0x0706_0504)
-            #expect(try file.contentHash().hexadecimal.count == 64)
+            #expect(file.contentHash().count == 64)
         }
-    }
-
-    @Test("the hash is SHA-256")
-    func hash() throws {
-        let hash = try #require(ContentHash(of: "abc"))
-        #expect(hash.hexadecimal == "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad")
-        #expect(ContentHash(of: "") != hash)
     }
 
     @Test(

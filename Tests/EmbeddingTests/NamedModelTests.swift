@@ -8,7 +8,7 @@ import Testing
 /// `scripts/model-parity.py`.
 @Suite struct NamedModelTests {
     private static func folder(_ model: KnownModel) -> String? {
-        ModelFolders(environment: ProcessInfo.processInfo.environment).installed(model)
+        ModelDirectory.folders.installed(model)
     }
 
     private static func rows(_ model: KnownModel) throws -> [JSONValue] {

@@ -20,7 +20,7 @@ struct SmallDisk {
         }
     }()
 
-    static let reason: Comment = "a full disk takes a file system of its own, and mounting a tmpfs is not allowed here"
+    static let reason: Comment = "needs permission to mount a tmpfs"
 
     static func mountBlocking(mebibytes: Int) throws -> SmallDisk {
         let directory = try TemporaryDirectory(prefix: "mneme-small-disk")

@@ -92,7 +92,8 @@ import Testing
         CommandCapture.output(of: "grep", ["-q", " lo$", "/proc/net/if_inet6"], bytesMax: 1) != nil
     }
 
-    @Test(.enabled(if: hasIPv6)) func `an IPv6 address is printed as clients take it`() async throws {
+    @Test(.enabled(if: hasIPv6, "needs IPv6"))
+    func `an IPv6 address is printed as clients take it`() async throws {
         try await Yard.run { yard in
             let node = try yard.serve(0, "--host ::1 --raft-port \(yard.raftPort(0))")
             try await yard.until("it is ready") { node.text.contains("ready") }

@@ -53,7 +53,8 @@ import Testing
         CommandCapture.output(of: "unshare", ["-Urpf", "true"], bytesMax: 1) != nil
     }
 
-    @Test(.enabled(if: hasNamespaces)) func `process 1 ends on a SIGTERM during its start`() async throws {
+    @Test(.enabled(if: hasNamespaces, "needs permission to create a PID namespace"))
+    func `process 1 ends on a SIGTERM during its start`() async throws {
         try await Yard.run { yard in
             // The start hangs on reading a certificate from a pipe, and has got there once the pipe has a reader.
             try #require(mkfifo(yard.path + "/pem", 0o600) == 0)

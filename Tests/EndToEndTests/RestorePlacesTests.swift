@@ -89,7 +89,7 @@ import Testing
         }
     }
 
-    @Test(.enabled(if: SmallDisk.isPossible, "mounting a tmpfs is not allowed here"))
+    @Test(.enabled(if: SmallDisk.isPossible, SmallDisk.reason))
     func `a mount point is restored into, and a full one is named`() async throws {
         try await RestoreRun.with { run in
             try await SmallDisk.with(mebibytes: 160) { disk, _ in
@@ -118,7 +118,7 @@ import Testing
     private static let otherUser = ["/usr/bin/setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups"]
     private static let canBeAnother = getuid() == 0 && FileManager.default.isExecutableFile(atPath: otherUser[0])
 
-    @Test(.enabled(if: canBeAnother, "only root can run a program as somebody else"))
+    @Test(.enabled(if: canBeAnother, "needs root to run a program as another user"))
     func `who may read a source need not own it, nor write beside the target`() async throws {
         try await RestoreRun.with { run in
             let target = run.directory + "/new"

@@ -18,7 +18,8 @@ struct JSONWriterTests {
             (0.85, "0.85"), (Double(Float(0.85)), "0.8500000238418579"), (1e15, "1000000000000000.0"),
             (1_234_567_890_123_456, "1234567890123456.0"), (1e16, "1e16"), (1.5e300, "1.5e300"),
             (0.0001, "0.0001"), (0.00001, "0.00001"), (0.000001, "1e-6"), (1.25e-7, "1.25e-7"),
-            (-2.5, "-2.5"), (5e-324, "5e-324"), (1.7976931348623157e308, "1.7976931348623157e308"),
+            (-2.5, "-2.5"), (Double.leastNonzeroMagnitude, "5e-324"),
+            (1.7976931348623157e308, "1.7976931348623157e308"),
             (123.456, "123.456"), (0.3333333333333333, "0.3333333333333333"),
         ])
     func doubles(_ value: Double, _ expected: String) {
@@ -72,7 +73,7 @@ struct JSONWriterTests {
                 let value = try JSONValue.parse(bytes)
                 let once = value.text
                 #expect(try JSONValue.parse(once).text == once)
-            } catch let error as JSONError {
+            } catch {
                 #expect(error.line >= 1 && error.column >= 1)
                 #expect(!error.description.isEmpty)
             }

@@ -109,14 +109,17 @@ import Testing
         #expect(refused > 300)
     }
 
-    @Test func `lies under good checksums are refused or harmless`() throws {
+    @Test func `a damaged file with valid checksums is rejected or still searchable`() throws {
         let directory = try ScratchDirectory()
         let path = directory.path + "/vectors"
         try Self.sample().save(to: path, coveredIndex: 1)
         let whole = [UInt8](try Data(contentsOf: URL(fileURLWithPath: path)))
         let good = try VectorIndexFile.Header(
             decoding: Array(whole[..<VectorIndexFile.headerBytes]), slotsMax: 1 << 20)
+        let expected = try Self.answers(Self.sample()).map { Set($0.map(\.key)) }
         var chance = Chance(6)
+        var opened = 0
+        var found = 0
         for round in 0..<300 {
             var bytes = whole
             var header = good
@@ -139,16 +142,19 @@ import Testing
             }
             bytes.replaceSubrange(0..<VectorIndexFile.headerBytes, with: header.encoded())
             try Data(bytes).write(to: URL(fileURLWithPath: path))
-            do {
-                let index = try VectorIndexFile.open(path, slotsMax: 1 << 16).index
-                _ = try Self.answers(index)
-                for key in 2_000..<2_020 { try index.append(key: Int64(key), vector: Self.vectors[key - 2_000]) }
-                try index.linkAll()
-                _ = try Self.answers(index)
-            } catch is VectorIndexError {
-                continue
+            let index: VectorIndex
+            do { index = try VectorIndexFile.open(path, slotsMax: 1 << 16).index } catch { continue }
+            opened += 1
+            for (matches, keys) in zip(try Self.answers(index), expected) {
+                found += keys.intersection(matches.map(\.key)).count
             }
+            for key in 2_000..<2_020 { try index.append(key: Int64(key), vector: Self.vectors[key - 2_000]) }
+            try index.linkAll()
+            #expect(try Self.answers(index).allSatisfy { Set($0.map(\.slot)).count == 10 }, "round \(round)")
         }
+        // Structural damage is rejected. Three changed bytes of a vector or key affect only a few results.
+        #expect((30..<300).contains(opened))
+        #expect(found * 100 >= opened * expected.joined().count * 95)
     }
 
     @Test func `files for others are refused as what they are`() throws {

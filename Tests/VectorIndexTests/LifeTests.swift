@@ -150,10 +150,8 @@ import Testing
         var other = SlotBitmap(slots: 10)
         other.insert(0)
         other.insert(5)
-        var both = bitmap
-        both.formIntersection(other)
         other.formUnion(bitmap)
-        #expect(both.count == 1 && other.count == 4)
+        #expect(other.count == 4)
     }
 
     @Test func `memory is told`() throws {

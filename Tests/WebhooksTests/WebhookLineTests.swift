@@ -1,6 +1,7 @@
 import StateMachine
 import Testing
 
+@testable import TestSupport
 @testable import Webhooks
 
 /// What one subscriber is told and when: pauses, refusals, an event that is at fault itself, and what is lost.

@@ -1,6 +1,7 @@
 import StateMachine
 import Testing
 
+@testable import TestSupport
 @testable import Webhooks
 
 /// Which subscription has its turn, and how far the stream of changes is read for each.

@@ -142,7 +142,7 @@ public struct BodyFuzzer: Fuzzer {
         case 0: return .null
         case 1: return .bool(random.oneIn(2))
         case 2: return .integer(Int64(bitPattern: random.next()))
-        case 3: return .double(random.pick([0.5, -0.0, 1e-320, 1.7e308]))
+        case 3: return .double(random.pick([0.5, -0.0, 2024 * .leastNonzeroMagnitude, 1.7e308]))
         case 4, 5: return .string(HostileText.make(&random))
         case 6: return .array((0..<random.below(3)).map { _ in anything(&random, depth: depth - 1) })
         case 7: return .object(JSONObject([("agent_id", anything(&random, depth: depth - 1))]))

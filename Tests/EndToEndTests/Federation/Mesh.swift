@@ -72,7 +72,7 @@ struct Mesh {
 extension Trait where Self == ConditionTrait {
     /// For what takes more than some seconds.
     static var onlyInMesh: Self {
-        .enabled(if: ProcessInfo.processInfo.environment["MNEME_MESH"] != nil, "it takes long: `make mesh` runs it")
+        .enabled(if: ProcessInfo.processInfo.environment["MNEME_MESH"] != nil, "slow: `make mesh` runs it")
     }
 }
 

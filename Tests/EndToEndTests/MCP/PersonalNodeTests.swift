@@ -166,7 +166,7 @@ struct Person {
         }
     }
 
-    @Test(.enabled(if: LoopbackPorts.isFree(Endpoint.default.port)))
+    @Test(.enabled(if: LoopbackPorts.isFree(Endpoint.default.port), "needs the default port to be free"))
     func `without a server, commands and agents share one store`() async throws {
         try await Person.run { person in
             #expect(

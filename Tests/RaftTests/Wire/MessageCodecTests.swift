@@ -71,7 +71,10 @@ struct MessageCodecTests {
             body: .heartbeat(Heartbeat(commit: LogIndex(1), round: 2, sent: LogIndex(3), state: state)))
         let bytes = try MessageCodec.encode(marked, layout: 3)
         #expect(bytes.count == 58)
-        guard case .heartbeat(let heartbeat) = try MessageCodec.decode(bytes).body else { return }
+        guard case .heartbeat(let heartbeat) = try MessageCodec.decode(bytes).body else {
+            Issue.record("the decoded message is not a heartbeat")
+            return
+        }
         #expect(heartbeat.sent == LogIndex(3) && heartbeat.state == .none)
     }
 

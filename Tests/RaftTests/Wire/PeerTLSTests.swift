@@ -8,12 +8,12 @@ import Testing
 
 /// Transports with certificates: who is let in as which node, and what new files do to connections that are open.
 @Suite(.timeLimit(.minutes(1))) final class PeerTLSTests {
-    private let directory: ClusterTools.TemporaryDirectory
+    private let directory: Posix.TemporaryDirectory
     private let ours: CertificateFolder
     private let foreign: CertificateFolder
 
     init() throws {
-        directory = try ClusterTools.TemporaryDirectory(prefix: "mneme-peer-tls")
+        directory = try Posix.TemporaryDirectory(prefix: "mneme-peer-tls")
         ours = CertificateFolder(path: directory.path + "/ours")
         foreign = CertificateFolder(path: directory.path + "/foreign")
         for folder in [ours, foreign] { try folder.create([.node(1), .node(2), .node(3)]) }

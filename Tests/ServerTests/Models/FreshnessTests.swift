@@ -100,7 +100,7 @@ extension MemoryAPI {
     fileprivate func send(_ method: String, _ target: String, _ json: String) async -> APIResponse {
         let parts = target.split(separator: "?", maxSplits: 1)
         return await respond(
-            to: HTTP.APIRequest(
+            to: APIRequest(
                 method: method, path: String(parts[0]), rawQuery: parts.count > 1 ? String(parts[1]) : nil,
                 headers: APIHeaders(json.isEmpty ? [] : [("Content-Type", "application/json")]),
                 body: Array(json.utf8), bodyExceedsLimit: false))

@@ -73,7 +73,7 @@ struct WorkerOutput {
     }
 
     private mutating func end(_ line: String, _ report: (RunOutcome, UInt64) -> Void) {
-        guard var (outcome, core) = RunLine.decode(line) else { return }
+        guard case (var outcome, let core)? = RunLine.decode(line) else { return }
         outcome.findings = findings
         current = nil
         reached = outcome.seed

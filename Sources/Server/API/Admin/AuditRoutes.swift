@@ -16,7 +16,7 @@ enum AuditRoutes {
     private static func audit(_ call: RouteCall) async throws -> APIResponse {
         _ = try call.understood(query: ["agent_id", "key", "id", "namespace", "since", "until", "before", "limit"])
         var asked = AuditQuery()
-        var query = call.query
+        let query = call.query
         (asked.agentID, asked.key) = try (query.text("agent_id"), query.text("key"))
         (asked.id, asked.namespace) = try (query.text("id"), query.text("namespace"))
         if let since = try query.time("since") { asked.sinceNanoseconds = Timestamp.parse(since) ?? .min }

@@ -2,8 +2,8 @@ import APICodec
 /// The routes under `/cluster/v1` that show this node, its digests, its peers and its webhooks.
 import HTTPServer
 import JSON
-import MCP
 import Operations
+import Version
 
 enum NodeRoutes {
     static let all = [
@@ -35,7 +35,7 @@ enum NodeRoutes {
             "peers": .array(status.members.map(MembershipRoutes.document)), "role": .string(status.role),
             "storage": storageDocument(status.storage), "tls": tls,
             "term": .number(status.term), "uptime_ms": .number(status.uptimeMilliseconds),
-            "vectors": status.vectors.map(document) ?? .null, "version": .string(Offer.productVersion),
+            "vectors": status.vectors.map(document) ?? .null, "version": .string(productVersion),
         ]
         return .json(200, body.encoded())
     }

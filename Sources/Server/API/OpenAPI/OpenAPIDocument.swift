@@ -1,8 +1,8 @@
 import APICodec
 import HTTPServer
 import JSON
-import MCP
 import Operations
+import Version
 
 /// The OpenAPI 3.1 document of this build.
 ///
@@ -35,7 +35,7 @@ enum OpenAPIDocument {
         ]
         return [
             "components": components,
-            "info": ["description": .string(introduction), "title": "Mneme", "version": .string(Offer.productVersion)],
+            "info": ["description": .string(introduction), "title": "Mneme", "version": .string(productVersion)],
             "openapi": "3.1.0", "paths": .object(paths), "security": [["bearer": []], ["apiKey": []], [:]],
             "servers": [["url": "/"]], "tags": .array(RouteDescription.groups.map { ["name": .string($0.key)] }),
         ]

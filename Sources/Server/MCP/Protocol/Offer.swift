@@ -1,4 +1,5 @@
 import JSON
+import Version
 
 /// What the server offers, and the answers that need no store.
 ///
@@ -17,11 +18,10 @@ public struct Offer: Sendable {
     public var profile = Profile.full
     /// nil: whatever the node can do.
     public var tier: FeatureTier?
-    public var server = (name: "mneme", version: Offer.productVersion)
+    public var server = (name: "mneme", version: productVersion)
     /// `resources/subscribe` needs a session, which only standard input and output are.
     public var hasSession = false
 
-    public static let productVersion = "0.1.0"
     private static let instructions =
         "A lasting memory shared by your user's agents. Call memory_recall before you answer about earlier work, and "
         + "memory_get for the text of a hit. Call memory_store for decisions, preferences and corrections; use tier "

@@ -1,10 +1,10 @@
 import BackupFormat
 import Dispatch
 import Logging
-import MCP
 import Operations
 import Raft
 import Synchronization
+import Version
 
 /// Makes the copies that this node hands out as backups, one at a time.
 ///
@@ -86,7 +86,7 @@ final class NodeBackups: BackupSource {
         (manifest.clusterName, manifest.nodeID) = (facts.clusterName, facts.nodeID)
         (manifest.index, manifest.term) = (snapshot.index, snapshot.term)
         manifest.digest = hexadecimal(moment.applied.digest)
-        manifest.version = Offer.productVersion
+        manifest.version = productVersion
         manifest.schemaVersion = Int(snapshot.format)
         (manifest.stateBytes, manifest.stateSHA256) = (Int(snapshot.sizeBytes), hexadecimal(snapshot.sha256))
         return Copy(manifest: manifest, path: snapshot.path, owner: self)

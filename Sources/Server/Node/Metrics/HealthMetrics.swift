@@ -1,7 +1,7 @@
 import API
 import Foundation
-import MCP
 import Service
+import Version
 
 /// The families that the alerts rest on: leadership, followers, clock, disk latency and the process itself.
 enum HealthMetrics {
@@ -23,7 +23,7 @@ enum HealthMetrics {
         text.family("mneme_build_info", .gauge, "Always 1; the labels name the build and the cluster.")
         let identity = status.clusterIdentity == 0 ? "" : String(format: "%016llx", status.clusterIdentity)
         let cluster = [("cluster_id", status.clusterID), ("cluster_identity", identity)]
-        text.sample("mneme_build_info", labels: node + cluster + [("version", Offer.productVersion)], 1)
+        text.sample("mneme_build_info", labels: node + cluster + [("version", productVersion)], 1)
         gauge("clock_disputed", "1 while no majority agrees on the time.", status.clock.isDisputed ? 1 : 0)
         gauge(
             "clock_offset_seconds", "How far this machine's clock is ahead of the cluster's.",
