@@ -3,39 +3,37 @@ import Client
 import ClusterTools
 import JSON
 
-/// `mneme audit`: who did what, when, from where and at which index.
+/// `mneme audit`: prints the audit log.
 struct AuditCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "audit", abstract: "Show who changed what, newest first.",
         discussion: "mneme audit --agent ai:planner --namespace ops --since 2026-01-05")
 
-    @Option(help: "Only this agent.")
+    @Option(help: "Only changes by this agent.")
     var agent: String?
-    @Option(help: "Only the key with this id, or none, shared or peer.")
+    @Option(help: "Only changes made with this key id, or with none, shared or peer.")
     var key: String?
-    @Option(help: "Only the memory, pending action, key or signer with this whole id.")
+    @Option(help: "Only changes to the memory, pending action, key or signer with this id or unique prefix.")
     var id: String?
     @Option(name: .shortAndLong, help: "Only this namespace and those below it.")
     var namespace: String?
-    @Option(help: "At or after this time or day.", transform: LocalTime.begin)
+    @Option(help: "Only changes at or after this time or date.", transform: LocalTime.begin)
     var since: String?
-    @Option(help: "At or before this time, or by the end of this day.", transform: LocalTime.end)
+    @Option(help: "Only changes at or before this time, or by the end of this date.", transform: LocalTime.end)
     var until: String?
-    @Option(help: "Go on where an earlier answer ended.")
+    @Option(help: "Continue from the cursor that an earlier call printed.")
     var before: String?
-    @Option(help: "1 to 1000.")
+    @Option(help: "Maximum number of results, 1 to 1000.")
     var limit = 100
     @OptionGroup var client: ClientArguments
 
     func run() async throws {
-        var query = QueryString()
-        let filters: KeyValuePairs<String, String?> = [
-            "agent_id": agent, "key": key, "id": id, "namespace": namespace, "since": since, "until": until,
-            "before": before,
-        ]
-        for (name, value) in filters { query.add(name, value) }
-        query.add("limit", limit)
-        let page = try await client.memoryClient().document("GET", "/api/v2/audit" + query.text)
+        let cluster = try await client.memoryClient()
+        var page = try await fetch(cluster, id: id, before: before, limit: limit)
+        if let id, MemoryInput.mayBePrefix(id), page["changes"]?.arrayValue?.isEmpty == true {
+            let fullID = try MemoryInput.expand(id, among: try await auditedIDs(cluster))
+            if fullID != id { page = try await fetch(cluster, id: fullID, before: before, limit: limit) }
+        }
         if client.json { return print(page.text) }
         let columns = ["index", "at", "agent_id", "key", "address", "kind", "detail", "id", "other"]
         var table = TextTable(columns.map { ($0.uppercased(), .left) })
@@ -46,5 +44,30 @@ struct AuditCommand: AsyncParsableCommand {
         } else if let index = page["forgotten_through_index"]?.integerValue, index > 0 {
             Console.error("changes up to index \(index) are no longer kept")
         }
+    }
+
+    /// The ids in all changes that match the other filters. Only the audit log still knows the id of a deleted memory.
+    private func auditedIDs(_ cluster: MemoryClient) async throws -> [String] {
+        var ids = Set<String>()
+        var cursor = before
+        repeat {
+            let page = try await fetch(cluster, id: nil, before: cursor, limit: 1_000)
+            for change in page["changes"]?.arrayValue ?? [] {
+                ids.formUnion(["id", "other"].compactMap { change[$0]?.stringValue })
+            }
+            cursor = page["next"]?.stringValue
+        } while cursor != nil
+        return Array(ids)
+    }
+
+    private func fetch(_ cluster: MemoryClient, id: String?, before: String?, limit: Int) async throws -> JSONValue {
+        var query = QueryString()
+        let filters: KeyValuePairs<String, String?> = [
+            "agent_id": agent, "key": key, "id": id, "namespace": namespace, "since": since, "until": until,
+            "before": before,
+        ]
+        for (name, value) in filters { query.add(name, value) }
+        query.add("limit", limit)
+        return try await cluster.document("GET", "/api/v2/audit" + query.text)
     }
 }

@@ -8,11 +8,11 @@ import PersonalNode
 import Posix
 import Server
 
-/// `mneme backup` saves one moment of a running cluster, and `mneme backup verify` proves that the file can be restored.
+/// `mneme backup`: saves a consistent snapshot of a running cluster, or verifies that a backup can be restored.
 struct BackupCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "backup",
-        abstract: "Save a running cluster to a file, or check such a file.",
+        abstract: "Back up a running cluster, or verify a backup.",
         discussion: """
             mneme backup /var/backups --endpoints 10.0.0.1:9077,10.0.0.2:9077
             mneme backup - | zstd > mneme.tar.zst
@@ -23,16 +23,17 @@ struct BackupCommand: ParsableCommand {
 
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Save everything that was acknowledged before now. Writes go on meanwhile.",
+            abstract: "Back up all acknowledged writes without pausing the cluster.",
             discussion: """
-                It needs a key with admin in **, once the cluster has keys. The file appears only when it is whole.
-                Without endpoints it saves the server on this machine, or else your own node. --timeout bounds each
-                silence of a node, not the backup.
+                If the cluster has keys, this needs one with admin in **. The file appears only when it is complete. \
+                Without endpoints, it backs up the server on this machine, or else your personal node. --timeout \
+                limits how long a node may be silent, not the whole backup.
                 """)
 
-        @Argument(help: "A new file, a directory for a file named after time and cluster, or - for standard output.")
+        @Argument(
+            help: "A new file, a directory (the file is named after the time and cluster), or - for standard output.")
         var path = "."
-        @Flag(help: "Replace the file if it exists, once the new backup is whole.")
+        @Flag(help: "Replace an existing file once the new backup is complete.")
         var force = false
         @OptionGroup var client: ClientArguments
 
@@ -46,13 +47,15 @@ struct BackupCommand: ParsableCommand {
             report(outcome)
         }
 
-        /// A person's own node is never founded for this: an empty backup would hide a server that is down.
+        /// Never creates a personal node, because an empty backup would hide that the server is down.
         private func endpoints() async throws -> [Endpoint] {
             let hasOwnNode = FileManager.default.fileExists(atPath: PersonalCommand.node.directory.path + "/data")
             let named = try client.parsedEndpoints()
             guard hasOwnNode else { return named }
             let found = try await client.memoryEndpoints()
-            if found != named { Console.error("note: this saves your own node; a server is named by --endpoints") }
+            if found != named {
+                Console.error("note: backing up your personal node; use --endpoints to back up a server")
+            }
             return found
         }
 
@@ -72,17 +75,17 @@ struct BackupCommand: ParsableCommand {
 
     struct Verify: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Restore a backup into a scratch node, compare all digests, and remove that node.",
+            abstract: "Check a backup by restoring it into a temporary node.",
             discussion: """
-                It needs no cluster and opens no port. The scratch node takes as much room as the backup, in $TMPDIR or
-                /tmp. The exit code is 0 only if the backup can be restored.
+                This compares all digests. It needs no cluster and opens no port. The temporary node needs as much \
+                disk space as the backup, in $TMPDIR or /tmp. The exit code is 0 only if the backup can be restored.
                 """)
-        /// The log of the scratch node takes no entry.
+        /// Small, because nothing is appended to the temporary node's log.
         private static let segmentBytes = 8 << 20
 
         @Argument(help: "The backup, or - for standard input.")
         var path: String
-        @Flag(help: "One line of JSON on standard output.")
+        @Flag(help: "Print one line of JSON.")
         var json = false
 
         func run() async throws {
@@ -128,8 +131,8 @@ extension BackupManifest {
 }
 
 extension ProgressLine {
-    /// Runs `work` and takes the line away. Ctrl-C ends the process at once, after `cleanUp`, because the work may be
-    /// waiting for a pipe, a silent node or SQLite.
+    /// Runs `work`, then removes the progress line. Ctrl-C runs `cleanUp` and exits immediately, because the work may
+    /// be blocked on a pipe, an unresponsive node or SQLite.
     fileprivate func showing<Value: Sendable>(
         onSignal cleanUp: @escaping @Sendable () -> Void, _ work: @escaping @Sendable () async throws -> Value
     ) async throws -> Value {

@@ -2,15 +2,15 @@ import ArgumentParser
 import ClusterTools
 import TLS
 
-/// `mneme certs`: an authority of the cluster's own, and the certificates of its nodes and clients.
+/// `mneme certs`: manages the cluster's own CA and the certificates of its nodes and clients.
 struct CertsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "certs", abstract: "Make and renew certificates for TLS.", subcommands: [Create.self, Renew.self])
+        commandName: "certs", abstract: "Create and renew TLS certificates.", subcommands: [Create.self, Renew.self])
 
     struct Common: ParsableArguments {
-        @Option(help: "Holds the authority, and a directory for each node and client.")
+        @Option(help: "Directory for the CA, with a subdirectory for each node and client.")
         var directory = CertificateFolder.pathDefault
-        @Option(help: "How long the certificates are valid, 1 to 36500.")
+        @Option(help: "Validity of the certificates in days, 1 to 36500.")
         var days = CertificateFolder.daysDefault
 
         func validate() throws {
@@ -21,18 +21,18 @@ struct CertsCommand: ParsableCommand {
 
     struct Create: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Make an authority if there is none, and certificates for nodes and clients.",
+            abstract: "Create certificates for nodes and clients, and a CA if there is none.",
             discussion: """
                 mneme certs create --nodes 10.0.0.1,10.0.0.2,10.0.0.3
                 mneme certs create --nodes 4=db4.example.org+10.0.0.4
                 mneme certs create --clients ai:planner,backup
 
-                Nodes are numbered from 1 in the order given. Nothing that exists is replaced.
+                Nodes are numbered from 1 in the order given. Existing files are never replaced.
                 """)
 
-        @Option(help: ArgumentHelp("The host by which clients reach each node.", valueName: "a,b,c"))
+        @Option(help: ArgumentHelp("Host name or address at which clients reach each node.", valueName: "a,b,c"))
         var nodes: String?
-        @Option(help: ArgumentHelp("Names of clients. (default: admin, with a new authority)", valueName: "x,y"))
+        @Option(help: ArgumentHelp("Names of clients. (default: admin, if the CA is new)", valueName: "x,y"))
         var clients: String?
         @OptionGroup var common: Common
 
@@ -46,22 +46,22 @@ struct CertsCommand: ParsableCommand {
             let isNew = !folder.hasAuthority
             if isNew, clients == nil { holders.append(.admin) }
             try folder.create(holders, valid: CertificateFolder.validity(days: common.days))
-            if isNew { print("made a new authority; keep \(folder.authorityKeyFile) secret, no node needs it") }
+            if isNew { print("created a new CA; keep \(folder.authorityKeyFile) secret, no node needs it") }
             try CertsCommand.list(holders.map(folder.files))
-            print("Copy each directory to its holder. Nodes take it with `mneme serve --certs DIR`,")
+            print("Copy each directory to its node or client. Nodes use it with `mneme serve --certs DIR`,")
             print("client commands with --certs DIR or MNEME_CERTS=DIR.")
         }
     }
 
     struct Renew: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Give certificates new keys and dates; running nodes take them up.",
+            abstract: "Renew certificates; running nodes reload them.",
             discussion: """
                 mneme certs renew
                 mneme certs renew node-2 client-admin --days 90
                 """)
 
-        @Argument(help: "The directories to renew, by name. (default: all)")
+        @Argument(help: "Names of the directories to renew. (default: all)")
         var holders: [String] = []
         @OptionGroup var common: Common
 

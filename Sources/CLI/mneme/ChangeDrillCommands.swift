@@ -1,16 +1,15 @@
-// `mneme drill membership` and `mneme drill upgrade`: a cluster that is changed under load.
-
 import ArgumentParser
 import Drills
 
+/// The options of `mneme drill membership` and `mneme drill upgrade`, which change a cluster under load.
 struct ChangeDrillFlags: ParsableArguments {
     @Option(name: .long, help: "Concurrent writers, 1 to 256.")
     var writers = 8
     @Option(name: .long, help: "Concurrent readers, 1 to 256.")
     var readers = 5
-    @Option(name: .long, help: "Writes acknowledged after each step before the next.")
+    @Option(name: .long, help: "Writes to acknowledge between steps.")
     var writes = 200
-    @Flag(name: .long, help: "One line of JSON at the end instead of the table.")
+    @Flag(name: .long, help: "Print one line of JSON instead of the table.")
     var json = false
     @Flag(name: .long, help: "Keep the directory with data and logs.")
     var keep = false
@@ -32,13 +31,14 @@ struct ChangeDrillFlags: ParsableArguments {
 struct MembershipDrillCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "membership",
-        abstract: "Change all of a cluster under load: two nodes join, two leave, one is replaced.",
+        abstract: "Add, remove and replace nodes under load.",
         discussion: """
             mneme drill membership
             mneme drill membership --writers 16 --writes 1000 --json
 
-            Five real nodes under continuous writes and linearizable reads through all of them; one of those removed is the
-            leader. Exit code 1 on any wrong or failed read, on any lost, changed or doubled write, or when a step fails.
+            Two nodes join, two leave (including the leader) and one is replaced, while clients write and read \
+            linearizably through all nodes. The exit code is 1 after a wrong or failed read, a lost, changed or \
+            duplicated write, or a failed step.
             """)
 
     @OptionGroup var flags: ChangeDrillFlags
@@ -52,17 +52,17 @@ struct MembershipDrillCommand: AsyncParsableCommand {
 struct UpgradeDrillCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "upgrade",
-        abstract: "Bring a cluster of another build to this one, node by node, under load.",
+        abstract: "Upgrade a cluster from another build under load.",
         discussion: """
             mneme drill upgrade --from OTHER-BUILD/mneme
 
-            Three nodes begin with the executable of --from. The leader is always the next to be stopped and started with
-            this one, so that each build leads the other for a while, and the first goes back once in between. Writes and
-            linearizable reads go on throughout. Exit code 1 on any wrong or failed read, on any lost, changed or doubled
-            write, or when a step fails.
+            Three nodes start with the --from executable. The current leader is always upgraded next, so that each \
+            build leads the other for a while, and the first node is downgraded once in between. Writes and \
+            linearizable reads continue throughout. The exit code is 1 after a wrong or failed read, a lost, changed \
+            or duplicated write, or a failed step.
             """)
 
-    @Option(name: .long, help: ArgumentHelp("The executable to begin with.", valueName: "path"))
+    @Option(name: .long, help: ArgumentHelp("The executable to upgrade from.", valueName: "path"))
     var from: String
     @OptionGroup var flags: ChangeDrillFlags
 

@@ -4,13 +4,11 @@ import ClusterTools
 import JSON
 import Posix
 
-/// `mneme cluster`: its subcommands, and the flags of `up` and `status`.
-///
-/// The subcommands that change the cluster are in `MembershipCommands`.
+/// `mneme cluster` and its subcommands. Those that change membership are in `MembershipCommands.swift`.
 struct ClusterCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cluster",
-        abstract: "Run a local cluster, look at one, or change who belongs to it.",
+        abstract: "Inspect or change a cluster, or run one locally.",
         subcommands: [
             ClusterUpCommand.self, ClusterStatusCommand.self, ClusterVerifyCommand.self, MembersCommand.self,
             AddMemberCommand.self,
@@ -22,25 +20,25 @@ struct ClusterCommand: AsyncParsableCommand {
 struct ClusterUpCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "up",
-        abstract: "Start real nodes on this machine and stop them all on Ctrl-C.",
+        abstract: "Run a cluster on this machine until Ctrl-C.",
         discussion: """
             mneme cluster up --nodes 3
             mneme cluster up --tls
             mneme cluster up --nodes 5 --directory /var/tmp/five --base-port 9200
 
-            Node N listens for HTTP on the base port + N - 1, and for the other nodes 100 above that.
-            The data stays in the directory; the same command continues with it.
+            Node N listens for HTTP on the base port + N - 1, and for Raft on that port + 100.
+            The data stays in the directory; running the same command again reuses it.
             """)
 
-    @Option(name: .long, help: "3 or 5.")
+    @Option(name: .long, help: "Number of nodes: 3 or 5.")
     var nodes = 3
-    @Option(name: .long, help: "Holds node-1, node-2, … with data and log of each.")
+    @Option(name: .long, help: "Directory for the data and logs of node-1, node-2 and so on.")
     var directory = "./mneme-cluster"
     @Option(name: .long, help: "HTTP port of node 1.")
     var basePort = 9077
-    @Flag(help: "Speak TLS between the nodes and to clients; certificates that are missing are made.")
+    @Flag(help: "Use TLS between nodes and for clients, creating any missing certificates.")
     var tls = false
-    @Option(help: "What `mneme certs create` made; implies --tls. (default: ./mneme-certs)")
+    @Option(help: "Directory made by `mneme certs create`; implies --tls. (default: ./mneme-certs)")
     var certs: String?
 
     func validate() throws {
@@ -64,18 +62,18 @@ struct ClusterUpCommand: AsyncParsableCommand {
 struct ClusterStatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status",
-        abstract: "Show what each node says about itself.",
+        abstract: "Show the status of each node.",
         discussion: """
             mneme cluster status --endpoints 127.0.0.1:9077,127.0.0.1:9078,127.0.0.1:9079
             mneme cluster status --watch
             mneme cluster status --json
 
-            LAG is how many committed entries a node has yet to apply. MEMBER is its place in the cluster; members whose
-            nodes are not among the endpoints are listed below. Exit code 1 when no node knows a leader, or when
-            the endpoints belong to different clusters.
+            LAG is the number of committed entries that a node has not applied yet. MEMBER is its role in the cluster. \
+            Members that are not among the endpoints are listed below the table. The exit code is 1 if no node knows a \
+            leader, or if the endpoints belong to different clusters.
             """)
 
-    @Flag(name: .shortAndLong, help: "Again every second, until Ctrl-C.")
+    @Flag(name: .shortAndLong, help: "Refresh every second until Ctrl-C.")
     var watch = false
     @OptionGroup var client: ClientArguments
 
@@ -87,7 +85,7 @@ struct ClusterStatusCommand: AsyncParsableCommand {
             if client.json {
                 Console.write(view.json.text + "\n")
             } else {
-                // Home and clear below: the table stays in place instead of flickering.
+                // Move the cursor home and clear the screen, so that the table is redrawn in place.
                 let prefix = watch && SystemText.isTerminal(1) ? "\u{1b}[H\u{1b}[J" : ""
                 Console.write(styled: prefix + view.table.escapedBlock + "\n")
             }

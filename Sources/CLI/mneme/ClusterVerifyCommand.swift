@@ -4,24 +4,22 @@ import ClusterTools
 import JSON
 import Posix
 
-/// `mneme cluster verify`: whether all nodes hold the same.
-///
-/// The command fails both when nodes differ and when they could not be compared.
+/// `mneme cluster verify`: checks that all nodes hold the same data. It also fails if they cannot be compared.
 struct ClusterVerifyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "verify",
-        abstract: "Compare what all nodes hold.",
+        abstract: "Check that all nodes hold the same data.",
         discussion: """
             mneme cluster verify --endpoints 127.0.0.1:9077,127.0.0.1:9078,127.0.0.1:9079
             mneme cluster verify --content --endpoints 127.0.0.1:9077,127.0.0.1:9078,127.0.0.1:9079
 
-            Name every member. Every node keeps a digest of everything it applied. They are compared at one index, also
-            while clients write. When they differ, or with --content, all rows of all tables are compared, and the first
-            key that differs is named; for that the writers must pause. Exit code 1 when something differs or could not
-            be compared.
+            List every member in --endpoints. Each node keeps a digest of everything it has applied, and the digests \
+            are compared at the same log index, even while clients write. If they differ, or with --content, all rows \
+            are compared and the first differing key is printed; writes must be paused for that. The exit code is 1 if \
+            the nodes differ or cannot be compared.
             """)
 
-    @Flag(help: "Compare the rows of every table, whatever the digests say.")
+    @Flag(help: "Compare the rows of every table, even if the digests match.")
     var content = false
     @OptionGroup var client: ClientArguments
 

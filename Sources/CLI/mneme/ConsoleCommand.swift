@@ -7,17 +7,17 @@ import PersonalNode
 import Posix
 import WebConsole
 
-/// `mneme console`: where the memories can be seen in a browser.
+/// `mneme console`: prints the URL of the web console, and serves it for the personal node.
 struct ConsoleCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "console", abstract: "Print the address at which a browser shows your memories.",
+        commandName: "console", abstract: "Print the URL of the web console.",
         discussion: """
-            A server has the console built in. Your own node has no port, so for it this command serves the console on \
-            127.0.0.1 until Ctrl-C.
+            A server has the console built in. Your personal node has no TCP port, so for it this command serves the \
+            console on 127.0.0.1 until Ctrl-C.
             """)
 
     @OptionGroup var client: ClientArguments
-    @Option(help: "For your own node: the port to listen on; 0 picks a free one.")
+    @Option(help: "Port to listen on for your personal node; 0 picks a free one.")
     var port: UInt16 = 0
 
     func run() async throws {
@@ -30,7 +30,7 @@ struct ConsoleCommand: AsyncParsableCommand {
         let timeout = client.timeout
         let key = ProcessInfo.processInfo.environment[ClientOptions.keyVariable]
         let bridge = ConsoleBridge(apiKey: key) {
-            // The node ends when it has been idle for a while, and the page may be looked at again after that.
+            // The node exits when idle, so it may have to be restarted while the page is open.
             if socket == node.directory.endpoint { try await node.reach(until: .now + .seconds(timeout)) }
             return socket
         }
@@ -39,7 +39,7 @@ struct ConsoleCommand: AsyncParsableCommand {
             do {
                 try await bridge.run(port: port) { address in
                     Self.show(address, isJSON: isJSON)
-                    Console.error("Open this address in a browser, and keep it to yourself. Ctrl-C ends the console.")
+                    Console.error("Open this address in a browser, and do not share it. Ctrl-C stops the console.")
                 }
                 return nil
             } catch {

@@ -1,20 +1,20 @@
 import ArgumentParser
 import Drills
 
-/// `mneme demo` and `mneme drill` kill a leader under load. The demo narrates it, and the drill measures it.
+/// `mneme demo`: kills the leader of a local cluster under load, explaining each step.
 struct DemoCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "demo",
-        abstract: "Three nodes, real text, a leader killed in the middle, and the proof that nothing was lost.",
+        abstract: "Watch a cluster survive the loss of its leader.",
         discussion: """
             mneme demo
             mneme demo --memories 2000
 
-            Runs in a fresh temporary directory on free ports and removes it afterwards. Exit code 1 when an
-            acknowledged memory is missing anywhere.
+            Starts three nodes in a temporary directory on free ports, kills the leader while memories are being \
+            stored, and checks that nothing was lost. The exit code is 1 if any node lacks an acknowledged memory.
             """)
 
-    @Option(name: .long, help: "How many memories to store at most.")
+    @Option(name: .long, help: "Maximum number of memories to store.")
     var memories = 600
     @Flag(name: .long, help: "Keep the directory with data and logs.")
     var keep = false
@@ -34,7 +34,7 @@ struct DemoCommand: AsyncParsableCommand {
 struct DrillCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "drill",
-        abstract: "Break a cluster on purpose and check that it kept its promises.",
+        abstract: "Inject faults and check the cluster's guarantees.",
         subcommands: [
             KillLeaderCommand.self, MembershipDrillCommand.self, UpgradeDrillCommand.self, FreshnessDrillCommand.self,
         ])
@@ -43,21 +43,21 @@ struct DrillCommand: AsyncParsableCommand {
 struct KillLeaderCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "kill-leader",
-        abstract: "kill -9 the leader under load, again and again.",
+        abstract: "Repeatedly kill the leader under load.",
         discussion: """
             mneme drill kill-leader --repetitions 20
             mneme drill kill-leader --repetitions 3 --writers 32 --json
 
-            Exit code 1 on any lost, changed or doubled write, or when the nodes' states differ.
+            The exit code is 1 after a lost, changed or duplicated write, or if the nodes' states differ.
             """)
 
-    @Option(name: .long, help: "1 to 1000.")
+    @Option(name: .long, help: "Number of kills, 1 to 1000.")
     var repetitions = 20
     @Option(name: .long, help: "Concurrent writers, 1 to 256.")
     var writers = 12
-    @Option(name: .long, help: "Writes acknowledged before each kill, and again after it.")
+    @Option(name: .long, help: "Writes to acknowledge before and after each kill.")
     var writes = 200
-    @Flag(name: .long, help: "One line of JSON at the end instead of the table.")
+    @Flag(name: .long, help: "Print one line of JSON instead of the table.")
     var json = false
     @Flag(name: .long, help: "Keep the directory with data and logs.")
     var keep = false

@@ -3,15 +3,15 @@ import Client
 import ClusterTools
 import Doctor
 import Foundation
-import MCP
 import PersonalNode
 import Posix
+import Version
 
-/// `mneme doctor`: what is wrong here, and what to type about it.
+/// `mneme doctor`: diagnoses this machine and running nodes, and suggests fixes.
 struct DoctorCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "doctor",
-        abstract: "Look at this machine and at running nodes, and say what to do about what is wrong.",
+        abstract: "Diagnose problems and suggest fixes.",
         discussion: """
             mneme doctor
             mneme doctor --data-dir /var/lib/mneme --port 9077
@@ -21,17 +21,19 @@ struct DoctorCommand: AsyncParsableCommand {
             ports that are open without keys. It changes nothing and starts no node. The exit code is 1 if it finds a
             problem, and 0 if it finds none, or only warnings.
             """)
-    private static let usualDirectory = "./mneme-data"
+    private static let defaultDirectory = "./mneme-data"
 
     @Option(
         name: .customLong("data-dir"),
-        help: "Data directory to look at. (default without endpoints: ./mneme-data and your own node's, if they exist)")
+        help:
+            "Data directory to check. (default without endpoints: ./mneme-data and your personal node's, if they exist)"
+    )
     var dataDirectory: String?
-    @Option(help: "Without endpoints: the address at which a node runs, or is to be started.")
+    @Option(help: "Address of the node to check, if no endpoints are given.")
     var host = Endpoint.default.host
-    @Option(help: "Without endpoints: its port.")
+    @Option(help: "Port of that node.")
     var port = Endpoint.default.port
-    @Flag(help: "Exit with 1 after a warning too.")
+    @Flag(help: "Also exit with 1 if there are warnings.")
     var strict = false
     @OptionGroup var client: ClientArguments
 
@@ -46,12 +48,12 @@ struct DoctorCommand: AsyncParsableCommand {
         let local = Endpoint(host: host.trimmingCharacters(in: ["[", "]"]), port: port, trust: trust)
         let nodes = MemoryClient(
             endpoints: areNamed ? try client.parsedEndpoints() : [local], options: client.options(agentID: nil))
-        var examination = Examination(nodes, expectsNodes: areNamed, version: Offer.productVersion)
-        examination.directories = dataDirectory.map { [$0] } ?? (areNamed ? [] : Self.usualDirectories)
+        var examination = Examination(nodes, expectsNodes: areNamed, version: productVersion)
+        examination.directories = dataDirectory.map { [$0] } ?? (areNamed ? [] : Self.defaultDirectories)
         if case .directory(let path) = trust { examination.certificates = path }
 
         let progress = ProgressLine()
-        progress.show("looking")
+        progress.show("checking")
         let diagnosis = await examination.run()
         progress.finish()
         let usesColor = SystemText.isTerminal(1) && ProcessInfo.processInfo.environment["NO_COLOR", default: ""].isEmpty
@@ -65,10 +67,10 @@ struct DoctorCommand: AsyncParsableCommand {
         }
     }
 
-    /// Those that exist, or else the one that `mneme serve` would make.
-    private static var usualDirectories: [String] {
-        let usual: [String] = [usualDirectory, PersonalCommand.node.directory.path + "/data"]
+    /// The default data directories that exist, or else the one that `mneme serve` would create.
+    private static var defaultDirectories: [String] {
+        let usual: [String] = [defaultDirectory, PersonalCommand.node.directory.path + "/data"]
         let found = usual.filter { FileManager.default.fileExists(atPath: $0) }
-        return found.isEmpty ? [usualDirectory] : found
+        return found.isEmpty ? [defaultDirectory] : found
     }
 }

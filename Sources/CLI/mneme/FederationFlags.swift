@@ -2,23 +2,23 @@ import ArgumentParser
 import Federation
 import Foundation
 
-/// The flags of `mneme serve` about stores of v0.6.3 beside this one, as v0.6.3 has them.
+/// The flags of `mneme serve` for federation with v0.6.3 peers. They have the same names as in v0.6.3.
 struct FederationFlags: ParsableArguments {
-    @Option(help: "Stores that must have a write before it is answered, this one counted; 0 speaks to no peers.")
+    @Option(help: "Number of stores, including this one, that must acknowledge a write; 0 disables federation.")
     var quorumWrites = 0
-    @Option(help: ArgumentHelp("Base addresses of the peers.", valueName: "http://a:9077,http://b:9077"))
+    @Option(help: ArgumentHelp("Comma-separated base URLs of the peers.", valueName: "http://a:9077,http://b:9077"))
     var quorumPeers = ""
-    @Option(help: "How long a write waits for the peers, in milliseconds.")
+    @Option(help: "Milliseconds that a write waits for the peers.")
     var quorumTimeoutMs: Int64 = 2_000
-    @Option(help: ArgumentHelp("PEM file of the certificate shown to https peers.", valueName: "file"))
+    @Option(help: ArgumentHelp("Client certificate (PEM) presented to HTTPS peers.", valueName: "file"))
     var quorumClientCert: String?
-    @Option(help: ArgumentHelp("PEM file of its key.", valueName: "file"))
+    @Option(help: ArgumentHelp("Private key (PEM) for --quorum-client-cert.", valueName: "file"))
     var quorumClientKey: String?
-    @Option(help: ArgumentHelp("PEM file of an authority that https peers are trusted by.", valueName: "file"))
+    @Option(help: ArgumentHelp("CA certificate (PEM) used to verify HTTPS peers.", valueName: "file"))
     var quorumCaCert: String?
-    @Option(help: ArgumentHelp("File with the key that peers want as X-API-Key.", valueName: "file"))
+    @Option(help: ArgumentHelp("File with the key to send to peers as X-API-Key.", valueName: "file"))
     var quorumApiKeyFile: String?
-    @Option(help: "Seconds between two looks at what the peers have; 0 never looks.")
+    @Option(help: "Seconds between pulls from the peers; 0 disables them.")
     var catchupIntervalSecs: Int64 = 30
 
     func validate() throws {

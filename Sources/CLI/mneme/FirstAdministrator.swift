@@ -6,13 +6,13 @@ import Operations
 import PersonalNode
 import Posix
 
-/// The administrator's key that comes with a first key which alone could lock everybody out.
+/// Creates an administrator's key along with a first key that has no admin rights, which alone would lock everyone out.
 enum FirstAdministrator {
-    /// The clients that this process makes afterwards send the new key.
+    /// Creates and saves the key. Clients that this process creates afterwards use it.
     static func make(isGradual: Bool, _ client: ClientArguments) async throws {
         let secret = Proofs.freshSecret()
         let hash = SHA256Digest.of(Array(secret.utf8))
-        // The secret is on disk before it closes the cluster. Standard output is for the key that was asked for.
+        // Save the secret before the cluster starts to require keys. Standard output is reserved for the requested key.
         let path: String
         do { path = try save(secret, as: "admin-\(KeyID(hash: hash)).key") } catch {
             throw ToolError("\(error)\nNo key was made; \(KeyCommand.firstKeyText)")
@@ -26,7 +26,7 @@ enum FirstAdministrator {
         do { _ = try await client.client().document("POST", KeysCommand.path, body: body) } catch let error
             as ClientError
         {
-            _ = try await ProofArguments.recovered(secret, after: error, client)
+            _ = try await CredentialArguments.recovered(secret, after: error, client)
         }
         setenv(ClientOptions.keyVariable, secret, 1)
         let quoted = path.replacing("'", with: #"'\''"#)
@@ -42,7 +42,7 @@ enum FirstAdministrator {
         let path = "\(base)/mneme/\(name)"
         try ForeignHome.check(creating: directory)
         do { try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true) } catch {
-            throw ToolError("cannot make \(directory): \(error.localizedDescription)")
+            throw ToolError("cannot create \(directory): \(error.localizedDescription)")
         }
         let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw ToolError("create \(path)", errno: errno) }

@@ -2,35 +2,35 @@ import ArgumentParser
 import Client
 import Drills
 
-/// `mneme drill freshness` checks that a recall through one node at once sees a write made through another.
+/// `mneme drill freshness`: checks that a recall through one node immediately sees a write made through another.
 struct FreshnessDrillCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "freshness",
-        abstract: "Store, update and delete through one node, recall through another at once: no miss, no ghost.",
+        abstract: "Check that every node immediately recalls each write.",
         discussion: """
             mneme drill freshness
             mneme drill freshness --rounds 1000 --clients 16 --seed 7
-            mneme drill freshness --rounds 1000 --consistency stale     # fails: shows what the drill sees
+            mneme drill freshness --rounds 1000 --consistency stale     # expected to fail
 
-            Real nodes, with the embedding model of this machine if there is one, else by words alone. Every client works
-            in memories of its own, all in the same namespaces. Exit code 1 on any memory that is not found, or is found
-            although it was deleted or changed. With more clients than a machine can
-            compute vectors for in a tenth of a second, nodes put vectors off.
+            Stores, updates and deletes through one node, and recalls through another. The nodes use this machine's \
+            embedding model if there is one, and keyword recall otherwise. Each client has its own memories, in shared \
+            namespaces. Nodes defer embeddings that they cannot compute within a tenth of a second. The exit code is 1 \
+            if a memory is missed, or is returned after it was deleted or changed.
             """)
 
-    @Option(name: .long, help: "1 to 10000000.")
+    @Option(name: .long, help: "Number of rounds, 1 to 10000000.")
     var rounds = 10_000
-    @Option(name: .long, help: "2 to 9.")
+    @Option(name: .long, help: "Number of nodes, 2 to 9.")
     var nodes = 3
     @Option(name: .long, help: "Concurrent clients, 1 to 256.")
     var clients = 8
-    @Option(name: .long, help: "Of what is drawn; a new one unless given, and printed.")
+    @Option(name: .long, help: "Random seed. (default: a new one, which is printed)")
     var seed: UInt64?
-    @Option(name: .long, help: "Of the recalls: linearizable, lease or stale.")
+    @Option(name: .long, help: "Read consistency of the recalls.")
     var consistency: ReadLevel = .linearizable
-    @Option(name: .long, help: "Where data and logs go, and stay; a temporary one that is removed unless given.")
+    @Option(name: .long, help: "Directory in which to keep data and logs. (default: a temporary one)")
     var directory: String?
-    @Flag(name: .long, help: "One line of JSON at the end instead of the summary.")
+    @Flag(name: .long, help: "Print one line of JSON instead of the summary.")
     var json = false
     @Flag(name: .long, help: "Keep the temporary directory with data and logs.")
     var keep = false

@@ -9,22 +9,24 @@ import Posix
 struct ImportSubcommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "import",
-        abstract: "Bring a v0.6.3 database, or its JSON export, into the cluster.",
+        abstract: "Import a JSON export or a v0.6.3 database.",
         discussion: """
             mneme import ~/.claude/ai-memory.db
             mneme import export.json --endpoints 127.0.0.1:9077,127.0.0.1:9078
 
-            From a database: memories, links with their validity, aliases, archive and namespace standards; from an export:
-            all that it holds. Where a memory of the same id or title is here and says something else, the one that was
-            changed later stays, unless --on-conflict says otherwise; what is replaced goes into the archive. Run it again
-            at any time: what was deleted comes back, the rest stays as it is.
+            From a database, this imports memories, links with their validity, aliases, the archive and namespace \
+            standards. From an export, it imports everything. If a different memory with the same id or title exists, \
+            the more recently changed one wins unless --on-conflict says otherwise, and a replaced memory is archived. \
+            Repeating an import restores deleted memories and leaves the rest unchanged.
             """)
 
     @Argument(help: "The database file or the JSON export.")
     var file: String
-    @Option(name: .long, help: "Which of two stays: newer (default), replace (the file's) or skip (what is here).")
+    @Option(
+        name: .long,
+        help: "Which memory wins a conflict: newer (default), replace (the file's) or skip (the existing one).")
     var onConflict: String?
-    @Option(name: .customLong("agent-id"), help: "Who imports, for namespaces that have a policy here.")
+    @Option(name: .customLong("agent-id"), help: "Agent to act as in namespaces that have a policy.")
     var agentID: String?
     @OptionGroup var client: ClientArguments
 

@@ -93,7 +93,7 @@ struct JoinCheck {
 
     private func isOther(_ cluster: ClusterMembers) -> Bool {
         if !founding.clusterName.isEmpty, cluster.clusterID != founding.clusterName { return true }
-        // A node that knows no identity yet may not know all members either.
+        // A node that does not know the cluster's identity yet may not know all members either.
         guard cluster.identity != nil else { return false }
         let traces = ClusterJoin.Traces(
             identity: founding.identity, incarnations: directory.incarnations, addresses: [])

@@ -5,41 +5,43 @@ import JSON
 import Operations
 import Posix
 
-/// `mneme keys`: who may do what. A secret is made here, and the cluster is sent only its hash.
+/// `mneme keys`: manages API keys. Secrets are generated locally, and only their hashes are sent to the cluster.
 struct KeysCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "keys", abstract: "Make, list, rotate and revoke the keys of agents.",
+        commandName: "keys", abstract: "Create, list, rotate and revoke API keys.",
         discussion: """
             export MNEME_API_KEY=$(mneme keys create --agent ada --may admin)
             mneme keys create --agent ai:planner --may write --in 'ops/**' --also 'read:shared/**'
 
-            The first key is made on a node's machine, and closes the cluster. Unless it is an administrator's
-            secret, one is made with it and saved in ~/.config/mneme.
+            The first key must be created on a node's machine, and turns on authentication. Unless it is an \
+            administrator's secret, an administrator's key is created too and saved in ~/.config/mneme.
             """,
         subcommands: [Create.self, List.self, Rotate.self, Revoke.self, Require.self, WhoAmI.self])
 
     static let path = "/cluster/v1/keys"
 
     struct Create: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Make a key, and print its secret once.")
+        static let configuration = CommandConfiguration(abstract: "Create a key and print its secret once.")
 
-        @Option(help: "The agent in whose name the key acts.")
+        @Option(help: "The agent that the key acts as.")
         var agent: String
-        @Option(help: "Comma list of read, write, approve, admin, notify, sync, monitor, audit.")
+        @Option(help: "Comma-separated roles: read, write, approve, admin, notify, sync, monitor, audit.")
         var may: [String]
-        @Option(name: .customLong("in"), help: "NAME for one namespace, 'NAME/**' for all below it too; repeatable.")
+        @Option(
+            name: .customLong("in"), help: "NAME for one namespace, or 'NAME/**' to include those below it; repeatable."
+        )
         var patterns = ["**"]
-        @Option(help: ArgumentHelp("Other roles in other namespaces; repeatable.", valueName: "roles:pattern"))
+        @Option(help: ArgumentHelp("Additional roles in other namespaces; repeatable.", valueName: "roles:pattern"))
         var also: [String] = []
-        @Option(help: "Limit on each node.")
+        @Option(help: "Request rate limit, per node.")
         var requestsPerSecond: UInt32?
-        @Option(help: "Limit on each node, for requests and answers together.")
+        @Option(help: "Bandwidth limit for requests and responses together, per node.")
         var bytesPerSecond: UInt32?
-        @Option(help: "Limit on each node, for requests and streams at one time.")
+        @Option(help: "Limit on concurrent requests and streams, per node.")
         var waitingRequests: UInt32?
-        @Flag(help: "With the first key: go on serving callers without one until 'mneme keys require'.")
+        @Flag(help: "With the first key: keep serving callers without a key until 'mneme keys require'.")
         var gradually = false
-        @OptionGroup var proof: ProofArguments
+        @OptionGroup var proof: CredentialArguments
         @OptionGroup var client: ClientArguments
 
         func run() async throws {
@@ -47,14 +49,16 @@ struct KeysCommand: AsyncParsableCommand {
                 ["may": .array(roles.map(JSONValue.string)), "in": .string(pattern)]
             }
             var grants = patterns.map { grant(may.flatMap(\.commaParts), $0) }
-            // These are valid names, so the key would be made and then fail in its agent's hands.
+            // These are valid namespace names, so the key would be created but would not grant what the user meant.
             if let pattern = patterns.first(where: { $0 == "*" || $0.contains(",") }) {
                 throw ValidationError(
-                    "--in '\(pattern)' is one namespace of that very name: write '**' for all, or repeat --in")
+                    "--in '\(pattern)' means one namespace with exactly that name: write '**' for all, or repeat --in")
             }
             for text in also {
                 let parts = text.split(separator: ":", maxSplits: 1).map(String.init)
-                guard parts.count == 2 else { throw ValidationError("--also '\(text)' is not like 'read:shared/**'") }
+                guard parts.count == 2 else {
+                    throw ValidationError("--also '\(text)' must have the form 'read:shared/**'")
+                }
                 grants.append(grant(parts[0].commaParts, parts[1]))
             }
             var body = JSONObject()
@@ -73,15 +77,16 @@ struct KeysCommand: AsyncParsableCommand {
     }
 
     struct Rotate: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Replace a key by a new one with the same rights.")
+        static let configuration = CommandConfiguration(
+            abstract: "Replace a key with a new one that has the same permissions.")
 
         @Argument(help: "The id of the key.")
         var id: String
         @Option(
-            help: "How long the old key stays valid, like 10m. (default: it is revoked at once)",
+            help: "How long the old key stays valid, such as 10m. (default: revoke it immediately)",
             transform: TimeSpan.seconds)
         var grace: Int64?
-        @OptionGroup var proof: ProofArguments
+        @OptionGroup var proof: CredentialArguments
         @OptionGroup var client: ClientArguments
 
         func run() async throws {
@@ -91,7 +96,7 @@ struct KeysCommand: AsyncParsableCommand {
     }
 
     struct Revoke: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "End a key on every node.")
+        static let configuration = CommandConfiguration(abstract: "Revoke a key on all nodes.")
 
         @Argument(help: "The id of the key, or its secret.")
         var id: String
@@ -104,7 +109,7 @@ struct KeysCommand: AsyncParsableCommand {
     }
 
     struct List: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Show all keys, without their secrets.")
+        static let configuration = CommandConfiguration(abstract: "List all keys, without their secrets.")
 
         @OptionGroup var client: ClientArguments
 
@@ -119,9 +124,9 @@ struct KeysCommand: AsyncParsableCommand {
     }
 
     struct Require: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Refuse callers without a key from now on.")
+        static let configuration = CommandConfiguration(abstract: "Reject callers that have no key.")
 
-        @Flag(help: "Serve them again.")
+        @Flag(help: "Accept callers without a key again.")
         var off = false
         @OptionGroup var client: ClientArguments
 
@@ -133,7 +138,8 @@ struct KeysCommand: AsyncParsableCommand {
     }
 
     struct WhoAmI: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(commandName: "whoami", abstract: "Show the key that you use.")
+        static let configuration = CommandConfiguration(
+            commandName: "whoami", abstract: "Show the key that you are using.")
 
         @OptionGroup var client: ClientArguments
 
@@ -147,7 +153,7 @@ struct KeysCommand: AsyncParsableCommand {
         }
     }
 
-    /// A secret is turned into its id here, so that it never stands in an address.
+    /// Returns the route of a key. A secret is converted to its key id, so that it never appears in a URL.
     private static func path(of text: String) -> String {
         let text = WrittenText.trimmed(text)
         let id = text.hasPrefix(Proofs.secretPrefix) ? KeyID(hash: SHA256Digest.of(Array(text.utf8))).description : text
@@ -168,15 +174,22 @@ struct KeysCommand: AsyncParsableCommand {
     }
 }
 
-struct ProofArguments: ParsableArguments {
-    @Option(help: "Life of the key, like 12h or 90d.", transform: TimeSpan.seconds)
+/// The options that set a new key's credential and expiry.
+struct CredentialArguments: ParsableArguments {
+    @Option(help: "Lifetime of the key, such as 12h or 90d.", transform: TimeSpan.seconds)
     var expiresIn: Int64?
-    @Option(help: "In place of a secret: a client certificate, as its PEM file or its SHA-256.")
+    @Option(help: "Authenticate with this client certificate (PEM file or SHA-256) instead of a secret.")
     var certificate: String?
-    @Option(help: "In place of a secret: any client certificate of the cluster's authority with this common name.")
+    @Option(
+        help:
+            """
+            Authenticate with any client certificate from the cluster's CA that has this common name, instead of a \
+            secret.
+            """
+    )
     var certificateName: String?
 
-    /// Prints the secret alone on standard output, so that a shell can take it.
+    /// Creates the key. Only the secret goes to standard output, so that a shell can capture it.
     fileprivate func make(at target: String, _ fields: JSONObject, _ client: ClientArguments) async throws {
         var body = fields
         var secret = String?.none
@@ -192,7 +205,7 @@ struct ProofArguments: ParsableArguments {
         do { key = try await client.client().document("POST", target, body: body) } catch let error as ClientError {
             key = try await Self.recovered(secret, after: error, client)
         }
-        // The key holds already, and may be the only one that can make others.
+        // The key is already valid, and may be the only one that can create others, so its secret must not be lost.
         defer {
             if let secret, Console.outputFailure != nil { Console.error("the key was made; its secret is \(secret)") }
         }
@@ -204,12 +217,13 @@ struct ProofArguments: ParsableArguments {
         Console.error("key \(key.cell("id")) of \(key.cell("agent_id")) may \(KeysCommand.rights(key))")
         if key["mode"] == "optional" { Console.error("callers without a key are served until 'mneme keys require'") }
         guard let secret else { return }
-        Console.error("its secret is shown only now; clients take it from MNEME_API_KEY")
+        Console.error("its secret is shown only now; clients read it from MNEME_API_KEY")
         print(secret)
     }
 
-    /// The first key, and the rotation of one's own, shut out the retry of their own request when its answer was lost.
-    /// Dropping the secret then would lock the administrator out.
+    /// Checks whether a key was created although its request failed. If the response to creating the first key or
+    /// rotating the caller's own key is lost, the retry is rejected as unauthenticated. Discarding the secret would
+    /// then lock the administrator out.
     static func recovered(
         _ secret: String?, after error: ClientError, _ client: ClientArguments
     ) async throws -> JSONValue {

@@ -2,16 +2,15 @@ import ArgumentParser
 import Foundation
 import TextFormats
 
-/// Times on the command line: without an offset they are those of the user's clock.
+/// Parses times on the command line, using the local time zone if no offset is given.
 ///
-/// `WrittenTime` parses them, and this code supplies the local time zone. A node may be in another zone, so it is
-/// always sent the resolved instant.
+/// A node may be in another time zone, so it is always sent the resolved instant.
 enum LocalTime {
     static let sinceHelp: ArgumentHelp =
-        "Created at or after this time or day; without an offset, by this machine's clock."
-    static let untilHelp: ArgumentHelp = "Created at or before this time, or by the end of this day."
+        "Only memories created at or after this time or date (local time unless an offset is given)."
+    static let untilHelp: ArgumentHelp = "Only memories created at or before this time, or by the end of this date."
 
-    /// Reads an option's value. A blank counts as absent, since it often comes from an unset shell variable.
+    /// Parses an option's value. An empty value counts as absent, since it often comes from an unset shell variable.
     static func begin(_ text: String) throws -> String { try read(text)?.text ?? "" }
     static func end(_ text: String) throws -> String { try read(text)?.endText ?? "" }
 
@@ -23,7 +22,7 @@ enum LocalTime {
         return time
     }
 
-    /// Where a clock is turned, a wall time that occurs twice or never is what the system takes it for.
+    /// Returns the UTC offset at a local time. `mktime` decides for times that a clock change makes ambiguous or skips.
     private static func offsetSeconds(wallSeconds: Int64) -> Int64 {
         var wall = time_t(wallSeconds)
         var parts = tm()

@@ -6,24 +6,23 @@ import Server
 /// `mneme log inspect DIR`: prints and verifies a log without changing it.
 struct LogSubcommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "log", abstract: "Look into a node's log.", subcommands: [InspectCommand.self])
+        commandName: "log", abstract: "Inspect a node's Raft log.", subcommands: [InspectCommand.self])
 
     struct InspectCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "inspect",
-            abstract: "Print and verify the log of a stopped node; nothing is changed.",
+            abstract: "Print and verify the log of a stopped node without changing it.",
             discussion: """
-                DIR is a data directory or its log/ folder. Exit code 0: the log is whole (a torn tail that recovery would
-                cut is still whole); 1: it is corrupt, and file, byte offset and index are named.
+                mneme log inspect ./mneme-data
+                mneme log inspect ./mneme-data --json
 
-                Examples:
-                  mneme log inspect ./mneme-data
-                  mneme log inspect ./mneme-data --json
+                The exit code is 0 if the log is intact, which includes a torn tail that recovery would truncate. It \
+                is 1 if the log is corrupt, and the file, byte offset and index are printed.
                 """)
 
-        @Argument(help: "Data directory of a node.")
+        @Argument(help: "A node's data directory, or the log/ directory in it.")
         var directory: String
-        @Flag(help: "One JSON object.")
+        @Flag(help: "Print one line of JSON.")
         var json = false
 
         func run() throws {

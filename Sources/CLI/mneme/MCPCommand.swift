@@ -7,37 +7,37 @@ import MCPRelay
 import PersonalNode
 import Posix
 
-/// `mneme mcp`: the memory of an agent on standard input and output, and its entry in a client's configuration.
+/// `mneme mcp`: runs the MCP server on standard input and output, or edits an MCP client's configuration.
 struct MCPCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "mcp", abstract: "Give an agent its memory by MCP. No server has to be started.",
+        commandName: "mcp", abstract: "Connect an AI agent through MCP.",
         discussion: """
             mneme mcp install --client claude
             claude mcp add mneme -- mneme mcp --profile core
 
-            Without endpoints all your agents share your own node in $XDG_DATA_HOME/mneme, which starts and ends by itself.
-            'mneme help mcp serve' shows the options of 'mneme mcp'.
+            No server is needed. Without endpoints, all your agents share your personal node in $XDG_DATA_HOME/mneme, \
+            which starts and stops automatically. 'mneme help mcp serve' shows the options of 'mneme mcp'.
             """,
         subcommands: [Serve.self, Install.self, Uninstall.self], defaultSubcommand: Serve.self)
 
     struct Serve: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Speak MCP on standard input and output.")
+        static let configuration = CommandConfiguration(abstract: "Run the MCP server on standard input and output.")
 
-        @Option(help: "Which tools the model is shown: 7, or all 43.") var profile = Offer.Profile.full
-        @Option(help: "keyword recalls by words alone; smart and autonomous also use a language model of Ollama.")
+        @Option(help: "Tools to offer: the 7 core tools, or all 43.") var profile = Offer.Profile.full
+        @Option(help: "keyword matches words only; smart and autonomous also use a language model through Ollama.")
         var tier: String?
-        @Option(help: "A database of ai-memory v0.6.3, which is imported once and left as it is. (env AI_MEMORY_DB)")
+        @Option(help: "An ai-memory v0.6.3 database to import once; the file is not changed. (env AI_MEMORY_DB)")
         var db: String?
-        @Option(help: "The name under which this agent writes. (env AI_MEMORY_AGENT_ID)") var agentId: String?
+        @Option(help: "Agent to act as. (env AI_MEMORY_AGENT_ID)") var agentId: String?
         @OptionGroup var client: ClientArguments
 
         func run() async throws {
             let environment = ProcessInfo.processInfo.environment
-            let former = FormerSettings(environment, isCalledByFormerName: Mneme.isCalledByFormerName)
+            let former = FormerSettings(environment, isCalledByFormerName: Mneme.isCalledAsAIMemory)
             var offer = Offer()
             offer.profile = profile
             offer.tier = tier.map { Offer.FeatureTier(rawValue: $0.lowercased()) ?? .semantic }
-            if Mneme.isCalledByFormerName { offer.server = ("ai-memory", "0.6.3") }
+            if Mneme.isCalledAsAIMemory { offer.server = ("ai-memory", "0.6.3") }
             let isNamed = ClientArguments.areNamed(client.endpoints)
             let relay = Relay(
                 offer: offer,
@@ -49,12 +49,14 @@ struct MCPCommand: ParsableCommand {
     }
 
     struct Target: ParsableArguments {
-        @Option(help: "The program whose configuration is changed.") var client: AgentClient
-        @Option(help: "Another file than the client's own for this user, such as a project's.") var file: String?
-        @Flag(name: .shortAndLong, help: "Do not ask. Without a terminal nothing is asked either.") var yes = false
-        @Flag(help: "Only show the change.") var dryRun = false
+        @Option(help: "The MCP client to configure.") var client: AgentClient
+        @Option(help: "Configuration file to change, such as a project's. (default: the client's file for this user)")
+        var file: String?
+        @Flag(name: .shortAndLong, help: "Do not ask for confirmation. This is the default without a terminal.")
+        var yes = false
+        @Flag(help: "Show the change without writing it.") var dryRun = false
 
-        /// - Parameter entry: nil removes it.
+        /// - Parameter entry: nil removes Mneme's entry.
         func set(_ entry: ServerEntry?) throws {
             let environment = ProcessInfo.processInfo.environment
             let home = PersonalDirectory.home(environment)
@@ -78,14 +80,15 @@ struct MCPCommand: ParsableCommand {
     }
 
     struct Install: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Show, then write, Mneme's entry for a client.")
+        static let configuration = CommandConfiguration(abstract: "Add Mneme to an MCP client's configuration.")
 
         @OptionGroup var target: Target
-        @Option(help: "Which tools the model is shown: 7, or all 43.") var profile = Offer.Profile.full
-        @Option(help: "Nodes of a cluster, instead of your own node. (env MNEME_ENDPOINTS)") var endpoints: String?
+        @Option(help: "Tools to offer: the 7 core tools, or all 43.") var profile = Offer.Profile.full
+        @Option(help: "Nodes of a cluster to use instead of your personal node. (env MNEME_ENDPOINTS)") var endpoints:
+            String?
         @Option(help: "Directory of certificates for those nodes. (env MNEME_CERTS)") var certs: String?
-        @Option(help: "This agent's key for those nodes, which is written into the file.") var apiKey: String?
-        @Option(help: "The name under which this agent writes.") var agentId: String?
+        @Option(help: "The agent's API key for those nodes, which is written to the file.") var apiKey: String?
+        @Option(help: "Agent to act as.") var agentId: String?
 
         func run() throws {
             var entry = ServerEntry(executable: SystemText.ownExecutable(), ProcessInfo.processInfo.environment)
@@ -95,12 +98,12 @@ struct MCPCommand: ParsableCommand {
                 for case .directory(let path)? in list.map(\.trust) {
                     entry.environment[ClientTrust.variable] = URL(fileURLWithPath: path).path
                 }
-                // Beside certificates, an endpoint without a scheme would mean TLS.
+                // When certificates are set, an endpoint without a scheme would use TLS.
                 let needsScheme = entry.environment[ClientTrust.variable] != nil
                 let texts = list.map { needsScheme && $0.socketPath == nil ? $0.url : $0.description }
                 entry.environment["MNEME_ENDPOINTS"] = texts.joined(separator: ",")
             }
-            // The key in the shell is often the administrator's, so it is not written unasked.
+            // The key in the environment is often the administrator's, so it is never copied implicitly.
             if let key = ClientOptions(apiKey: apiKey).apiKey {
                 guard !key.isEmpty else { throw ValidationError("--api-key is empty") }
                 entry.environment[ClientOptions.keyVariable] = key
@@ -113,7 +116,7 @@ struct MCPCommand: ParsableCommand {
     }
 
     struct Uninstall: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Take Mneme's entry out of a client's configuration.")
+        static let configuration = CommandConfiguration(abstract: "Remove Mneme from an MCP client's configuration.")
 
         @OptionGroup var target: Target
 
@@ -123,8 +126,3 @@ struct MCPCommand: ParsableCommand {
 
 extension Offer.Profile: ExpressibleByArgument {}
 extension AgentClient: ExpressibleByArgument {}
-
-extension Mneme {
-    /// The executable was started through a link named as that of v0.6.3.
-    static let isCalledByFormerName = CommandLine.arguments.first?.split(separator: "/").last == "ai-memory"
-}

@@ -5,23 +5,21 @@ import ClusterTools
 import Drills
 import Posix
 
-/// `mneme measure`: how long each kind of request takes, and how fast the state machine applies.
-///
-/// The measuring is done by `SurfaceMeasurement` and `ApplyMeasurement`.
+/// `mneme measure`: benchmarks for requests, the state machine, migration and recall.
 struct MeasureCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "measure", abstract: "Measure every kind of request, or the state machine alone.",
+        commandName: "measure", abstract: "Benchmark requests or individual components.",
         subcommands: [SurfaceCommand.self, ApplyCommand.self, MigrationCommand.self, MeasureRecallCommand.self])
 
     struct SurfaceCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "surface", abstract: "One client, one request at a time, on a store of a given size.",
+            commandName: "surface", abstract: "Measure the latency of each kind of request.",
             discussion: """
                 mneme measure surface --endpoints 127.0.0.1:9077 --memories 1000
 
-                It fills the cluster first, so use one whose data you can do without.
+                One client sends one request at a time. This writes test data, so use a disposable cluster.
                 """)
-        @Option(help: "Memories that there are to be.")
+        @Option(help: "Number of memories to store first.")
         var memories = 1_000
         @OptionGroup var client: ClientArguments
 
@@ -41,10 +39,10 @@ struct MeasureCommand: AsyncParsableCommand {
     struct MigrationCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "migration",
-            abstract: "How long a store of an earlier release takes to become one of this build.")
-        @Option(help: "Memories of 500 bytes, 1 to 1000000.")
+            abstract: "Measure the migration of an earlier release's store.")
+        @Option(help: "Number of 500-byte memories, 1 to 1000000.")
         var memories = 100_000
-        @Option(help: "A directory that does not exist yet; removed afterwards.")
+        @Option(help: "A new directory, which is removed afterwards.")
         var directory = "./mneme-measure"
 
         func validate() throws {
@@ -72,12 +70,12 @@ struct MeasureCommand: AsyncParsableCommand {
 
     struct ApplyCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "apply", abstract: "Rows a second that the state machine applies, without consensus.")
+            commandName: "apply", abstract: "Measure state machine throughput, without consensus.")
         @Option(help: "Rows of each kind, 1 to 1000000.")
         var rows = 30_000
-        @Option(help: "Entries of one transaction.")
+        @Option(help: "Entries per transaction.")
         var batch = 256
-        @Option(help: "A directory that does not exist yet; removed afterwards.")
+        @Option(help: "A new directory, which is removed afterwards.")
         var directory = "./mneme-measure"
 
         func validate() throws {

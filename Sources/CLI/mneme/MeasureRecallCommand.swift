@@ -2,26 +2,24 @@ import ArgumentParser
 import Benchmarks
 import ClusterTools
 
-/// `mneme measure recall`: how long a recall takes in a store of a given size, and how long that store takes to open.
-///
-/// The measuring is done by `RecallMeasurement`.
+/// `mneme measure recall`: measures recall latency and startup time for a store of a given size.
 struct MeasureRecallCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "recall", abstract: "Recall in a store of a given size, without HTTP and consensus.",
+        commandName: "recall", abstract: "Measure recall latency, without HTTP or consensus.",
         discussion: """
             mneme measure recall --directory ./recall --memories 100000 --fill
             mneme measure recall --directory ./recall --memories 100000
 
-            The first makes the store, with vectors in clusters and texts of drawn words; the second opens it in a \
-            process of its own and asks. Remove the directory afterwards.
+            The first command creates a store with clustered vectors and random texts. The second opens it in a fresh \
+            process and runs the queries. Remove the directory afterwards.
             """)
-    @Option(help: "Memories of the store, 100 to 5000000; the same for both.")
+    @Option(help: "Number of memories, 100 to 5000000; use the same value in both runs.")
     var memories = 1_000
-    @Option(help: "Questions of each kind, 10 to 100000.")
+    @Option(help: "Queries of each kind, 10 to 100000.")
     var questions = 1_000
-    @Option(help: "The store; with --fill it must not exist yet.")
+    @Option(help: "Directory of the store; with --fill it must not exist yet.")
     var directory = "./mneme-measure"
-    @Flag(help: "Make the store instead of asking it.")
+    @Flag(help: "Create the store instead of querying it.")
     var fill = false
 
     func validate() throws {
@@ -39,7 +37,9 @@ struct MeasureRecallCommand: ParsableCommand {
             let console = Console()
             let filling = try measurement.fill { console.progress($0) }
             Console.write(
-                "filled: \(memories) memories applied in \(Self.text(filling.applySeconds)) s, all vectors linked after "
+                """
+                filled: \(memories) memories applied in \(Self.text(filling.applySeconds)) s, all vectors linked after 
+                """
                     + "\(Self.text(filling.linkedSeconds)) s\n")
             return
         }
@@ -49,8 +49,8 @@ struct MeasureRecallCommand: ParsableCommand {
         Console.write(
             """
             opened: \(memories) memories, \(opening.vectors) vectors (\(opening.unlinked) unlinked) in \
-            \(Self.text(opening.openSeconds)) s, the first recall took \(Self.text(opening.firstRecallMilliseconds)) ms; \
-            resident: \(Int(Double(opening.anonymousBytes) / megabytes)) MiB of its own, \
+            \(Self.text(opening.openSeconds)) s, the first recall took \(Self.text(opening.firstRecallMilliseconds)) \
+            ms; resident: \(Int(Double(opening.anonymousBytes) / megabytes)) MiB of its own, \
             \(Int(Double(opening.fileBytes) / megabytes)) MiB of files
 
             | recall, \(memories) memories | p50 ms | p95 ms | p99 ms | found |

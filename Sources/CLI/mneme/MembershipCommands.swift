@@ -1,14 +1,12 @@
-// `mneme cluster members`, `add`, `remove`, `replace`, `promote`, `priority` and `transfer`.
-//
-// A change that is not finished within `--wait` gives exit code 1, although the cluster carries on with it.
-
 import ArgumentParser
 import Client
 import ClusterTools
 
-/// What all changes take.
+/// The options shared by the commands that change a cluster.
+///
+/// A change that does not finish within `--wait` gives exit code 1, although the cluster continues with it.
 struct ChangeArguments: ParsableArguments {
-    @Option(name: .long, help: "Seconds to wait until the change is finished; 0: until it is begun.")
+    @Option(name: .long, help: "Seconds to wait for the change to finish; 0 returns once it has started.")
     var wait = 60
     @OptionGroup var client: ClientArguments
 
@@ -18,9 +16,9 @@ struct ChangeArguments: ParsableArguments {
 
     var waitMilliseconds: Int64 { Int64(wait) * 1000 }
 
-    /// Prints the answer and ends with its exit code.
+    /// Prints the result, and fails if the change did not finish in time.
     func report(_ answer: MembershipAnswer, _ what: String) throws {
-        if client.json { Output.json(answer.document.text) } else { print(MembershipText.outcome(answer, what)) }
+        if client.json { print(answer.document.text) } else { print(MembershipText.outcome(answer, what)) }
         if !answer.isFinished, wait > 0 { throw ExitCode(ExitStatus.failure) }
     }
 }
@@ -28,42 +26,42 @@ struct ChangeArguments: ParsableArguments {
 struct MembersCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "members",
-        abstract: "Show who belongs to the cluster, and how far each is.",
+        abstract: "List the members and their replication progress.",
         discussion: """
             mneme cluster members --endpoints 127.0.0.1:9077,127.0.0.1:9078,127.0.0.1:9079
             mneme cluster members --json
 
-            MATCH, LAG and CONTACT are known to the leader only: name it among the endpoints to see them.
+            Only the leader knows MATCH, LAG and CONTACT, so include it in the endpoints to see them.
             """)
 
     @OptionGroup var client: ClientArguments
 
     func run() async throws {
         let cluster = try await client.client().members(fromLeader: true)
-        if client.json { Output.json(cluster.document.text) } else { print(block: MembershipText.table(cluster)) }
+        if client.json { print(cluster.document.text) } else { print(block: MembershipText.table(cluster)) }
     }
 }
 
 struct AddMemberCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "add",
-        abstract: "Admit a node; it votes as soon as it has caught up.",
+        abstract: "Add a node; it votes once it has caught up.",
         discussion: """
             mneme cluster add 10.0.0.4:9177
             mneme cluster add 10.0.0.4:9177 --learner --wait 0
 
-            Then start it there with the same address:
+            Then start the node with the same address:
               mneme serve --join http://10.0.0.1:9077 --advertise 10.0.0.4:9177
-            Starting it that way is enough: --join admits a node that was not added before.
+            The second step alone is enough, because --join adds a node that is not a member yet.
             """)
 
-    @Argument(help: "HOST:PORT of the new node's Raft listener, as all others will dial it.")
+    @Argument(help: "HOST:PORT at which the other nodes reach the new node's Raft listener.")
     var address: String
-    @Option(name: .customLong("id"), help: "Its node id; the next free one unless given. Ids are never used twice.")
+    @Option(name: .customLong("id"), help: "Id of the new node. Ids are never reused. (default: the next free id)")
     var nodeID: UInt64?
-    @Option(name: .long, help: "0 to 255; voters of the highest priority lead when they can. (default: 100)")
+    @Option(name: .long, help: "Leader priority, 0 to 255; the available voter with the highest leads. (default: 100)")
     var priority: UInt8?
-    @Flag(name: .long, help: "It stays a learner until it is promoted.")
+    @Flag(name: .long, help: "Keep the node a learner until it is promoted.")
     var learner = false
     @OptionGroup var change: ChangeArguments
 
@@ -78,12 +76,12 @@ struct AddMemberCommand: AsyncParsableCommand {
 struct RemoveMemberCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "remove",
-        abstract: "Remove nodes, the leader too; each stops by itself once it is out.",
+        abstract: "Remove nodes, even the leader; each then stops.",
         discussion: """
             mneme cluster remove 3
             mneme cluster remove 4 5
 
-            Several at once leave in one step, which needs a majority of those that stay. A removed id is never used again.
+            Several nodes are removed in one step, which needs a majority of the remaining nodes. Ids are never reused.
             """)
 
     @Argument(help: "Node ids.")
@@ -104,20 +102,21 @@ struct RemoveMemberCommand: AsyncParsableCommand {
 struct ReplaceMemberCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "replace",
-        abstract: "Admit a node in the place of another, which leaves when the new one votes.",
+        abstract: "Replace a voter with a new node.",
         discussion: """
             mneme cluster replace 3 10.0.0.4:9177
 
-            Then start the new one there:
+            Then start the new node:
               mneme serve --join http://10.0.0.1:9077 --advertise 10.0.0.4:9177 --replaces 3
-            which is enough by itself. The old one need not run; the new one may have its address.
+            The second step alone is enough. The old node is removed once the new one votes. It need not be running, \
+            and the new node may reuse its address.
             """)
 
-    @Argument(help: "Id of the voter that leaves.")
+    @Argument(help: "Id of the voter to replace.")
     var nodeID: UInt64
     @Argument(help: "HOST:PORT of the new node's Raft listener.")
     var address: String
-    @Option(name: .long, help: "0 to 255. (default: 100)")
+    @Option(name: .long, help: "Leader priority, 0 to 255. (default: 100)")
     var priority: UInt8?
     @OptionGroup var change: ChangeArguments
 
@@ -137,7 +136,7 @@ struct PromoteMemberCommand: AsyncParsableCommand {
         discussion: """
             mneme cluster promote 4
 
-            Refused while it has not caught up with the leader.
+            This fails if the learner has not caught up with the leader.
             """)
 
     @Argument(help: "Id of the learner.")
@@ -154,16 +153,16 @@ struct PromoteMemberCommand: AsyncParsableCommand {
 struct PriorityCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "priority",
-        abstract: "Say who should lead.",
+        abstract: "Set a node's priority for becoming leader.",
         discussion: """
             mneme cluster priority 1 200
 
-            Voters of the highest priority lead when they can; everybody begins with 100.
+            The available voter with the highest priority leads. The default is 100.
             """)
 
     @Argument(help: "Node id.")
     var nodeID: UInt64
-    @Argument(help: "0 to 255.")
+    @Argument(help: "Leader priority, 0 to 255.")
     var priority: UInt8
     @OptionGroup var change: ChangeArguments
 
@@ -182,12 +181,12 @@ struct TransferCommand: AsyncParsableCommand {
             mneme cluster transfer
             mneme cluster transfer 2
 
-            Without an id to the fittest. Writes pause for about a round trip; none is lost.
+            Without an id, the best-suited voter is chosen. Writes pause for about one round trip, and none is lost.
             """)
 
-    @Argument(help: "Id of the voter that is to lead.")
+    @Argument(help: "Id of the new leader.")
     var nodeID: UInt64?
-    @Option(name: .long, help: "Seconds until it counts as failed, 1 to 600.")
+    @Option(name: .long, help: "Seconds to wait for the transfer, 1 to 600.")
     var wait = 10
     @OptionGroup var client: ClientArguments
 
@@ -198,7 +197,7 @@ struct TransferCommand: AsyncParsableCommand {
     func run() async throws {
         let answer = try await client.client().transferLeadership(to: nodeID, waitMilliseconds: Int64(wait) * 1000)
         if client.json {
-            Output.json(answer.document.text)
+            print(answer.document.text)
         } else {
             print("done: node \(answer.leaderID) leads in term \(answer.term), after \(answer.milliseconds) ms")
         }

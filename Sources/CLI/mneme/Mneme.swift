@@ -1,11 +1,11 @@
 import ArgumentParser
-import ClusterTools
 import Foundation
 import MCP
+import Version
 
 /// The `mneme` command.
 ///
-/// It exits with 0 on success, 1 on failure and 2 on wrong usage. Subcommands only parse flags and print; their logic
+/// It exits with 0 on success, 1 on failure and 2 on a usage error. Subcommands only parse flags and print; their logic
 /// belongs in the library targets, where tests can reach it.
 @main
 struct Mneme: AsyncParsableCommand {
@@ -13,68 +13,90 @@ struct Mneme: AsyncParsableCommand {
         commandName: "mneme",
         abstract: "A replicated memory store for AI agents.",
         discussion: """
-            A memory for your agent, without a server:
+            Get started, without setting up a server:
+              mneme store "We deploy on Tuesdays"
+              mneme recall when do we deploy
               mneme mcp install --client claude
-
-            A server of its own, in ./mneme-data:
-              mneme serve
-
-            A cluster of three on this machine, then a memory through any of its nodes:
-              mneme cluster up --nodes 3
-              mneme store -T "Deploy day" -c "We deploy on Tuesdays" --endpoints 127.0.0.1:9077,127.0.0.1:9078
-              mneme recall "when do we deploy"
             """,
-        version: "mneme \(Offer.productVersion)",
-        subcommands: [
-            MCPCommand.self, PersonalCommand.self, ModelCommand.self, CertsCommand.self,
-            ServeCommand.self, ClusterCommand.self, StoreSubcommand.self, GetCommand.self, SearchCommand.self,
-            RecallCommand.self, ListCommand.self, DeleteSubcommand.self, ImportSubcommand.self, LogSubcommand.self,
-            RecoverCommand.self, RestoreSubcommand.self, SyncCommand.self, SyncDaemonCommand.self,
-            ConsoleCommand.self,
-            BackupCommand.self, DoctorCommand.self,
-            KeysCommand.self, AuditCommand.self, SignersCommand.self, VerifyCommand.self,
-            DemoCommand.self, DrillCommand.self, LoadCommand.self, MeasureCommand.self,
-        ] + SharedCommands.entries)
+        version: "mneme \(productVersion)",
+        groupedSubcommands: [
+            CommandGroup(
+                name: "Memory",
+                subcommands: [
+                    StoreSubcommand.self, RecallCommand.self, SearchCommand.self, ListCommand.self, GetCommand.self,
+                    Shared.Update.self, DeleteSubcommand.self, Shared.Promote.self, Shared.Link.self,
+                    Shared.Namespaces.self, Shared.Stats.self, ConsoleCommand.self, Shared.Shell.self,
+                ]),
+            CommandGroup(
+                name: "Cleanup",
+                subcommands: [
+                    Shared.Forget.self, Shared.Archive.self, Shared.Resolve.self, Shared.Consolidate.self,
+                    Shared.AutoConsolidate.self, Shared.Curator.self, Shared.GC.self,
+                ]),
+            CommandGroup(
+                name: "Setup",
+                subcommands: [
+                    MCPCommand.self, ModelCommand.self, PersonalCommand.self, DoctorCommand.self,
+                    CompletionsCommand.self,
+                ]),
+            CommandGroup(
+                name: "Data transfer",
+                subcommands: [
+                    Shared.Export.self, ImportSubcommand.self, Shared.Mine.self, SyncCommand.self,
+                    SyncDaemonCommand.self,
+                ]),
+            CommandGroup(
+                name: "Server",
+                subcommands: [
+                    ServeCommand.self, ClusterCommand.self, BackupCommand.self, RestoreSubcommand.self,
+                    RecoverCommand.self, LogSubcommand.self,
+                ]),
+            CommandGroup(
+                name: "Access control",
+                subcommands: [
+                    KeysCommand.self, CertsCommand.self, Shared.Agents.self, Shared.Pending.self, AuditCommand.self,
+                    SignersCommand.self, VerifyCommand.self,
+                ]),
+            CommandGroup(
+                name: "Developer",
+                subcommands: [
+                    DemoCommand.self, DrillCommand.self, Shared.Bench.self, LoadCommand.self, MeasureCommand.self,
+                ]),
+        ])
+
+    /// Whether the executable was started through a link named `ai-memory`.
+    static let isCalledAsAIMemory = CommandLine.arguments.first?.split(separator: "/").last == "ai-memory"
 
     static func main() async {
-        ProcessLife.begin()
-        let words = Array(CommandLine.arguments.dropFirst())
-        if SharedCommands.take(words) {
-            do { try await SharedCommands.run(words) } catch { end(with: error) }
-            ProcessLife.end(ExitStatus.success)
+        ProcessLifecycle.begin()
+        do { try await run(Array(CommandLine.arguments.dropFirst())) } catch { end(with: error) }
+        ProcessLifecycle.end(ExitStatus.success)
+    }
+
+    private static func run(_ arguments: [String]) async throws {
+        var words = arguments
+        if LegacyDispatch.handles(words) {
+            guard let helpRequest = try await LegacyDispatch.run(words) else { return }
+            words = helpRequest
         }
-        let arguments = ArgumentOrder.globalsBehindCommand(words)
-        guard !arguments.isEmpty else {
-            Console.error(block: helpMessage())
-            Foundation.exit(ExitStatus.usage)
-        }
-        if let word = arguments.first, !word.hasPrefix("-"), word != "help",
-            !configuration.subcommands.contains(where: { $0._commandName == word })
-        {
-            Console.error("Error: unrecognized subcommand '\(word)'; see 'mneme --help'")
-            Foundation.exit(ExitStatus.usage)
-        }
-        do {
-            var command = try parseAsRoot(arguments)
-            if var asynchronous = command as? any AsyncParsableCommand {
-                try await asynchronous.run()
-            } else {
-                try command.run()
-            }
-            ProcessLife.end(ExitStatus.success)
-        } catch {
-            end(with: error)
+        guard !words.isEmpty else { ProcessLifecycle.end(ExitStatus.usage, saying: helpMessage()) }
+        var command = try CommandRoute(words).parse()
+        if var asynchronous = command as? any AsyncParsableCommand {
+            try await asynchronous.run()
+        } else {
+            try command.run()
         }
     }
 
-    /// Prints what the error says where it belongs and ends the process.
+    /// Prints the error to the appropriate stream and exits.
     private static func end(with error: any Error) -> Never {
+        if let usage = error as? UsageError { ProcessLifecycle.end(ExitStatus.usage, saying: usage.text) }
         let code = exitCode(for: error)
-        if code == .validationFailure { ProcessLife.end(ExitStatus.usage, saying: fullMessage(for: error)) }
-        guard code.isSuccess else { ProcessLife.end(code.rawValue, saying: fullMessage(for: error)) }
-        // Help and version come as errors too.
+        if code == .validationFailure { ProcessLifecycle.end(ExitStatus.usage, saying: fullMessage(for: error)) }
+        guard code.isSuccess else { ProcessLifecycle.end(code.rawValue, saying: fullMessage(for: error)) }
+        // ArgumentParser also reports help and version requests as errors.
         print(block: fullMessage(for: error))
-        ProcessLife.end(ExitStatus.success)
+        ProcessLifecycle.end(ExitStatus.success)
     }
 }
 

@@ -6,11 +6,11 @@ import JSON
 import ModelHub
 import Posix
 
-/// `mneme model fetch` and `list`: the models of this machine.
+/// `mneme model`: manages the embedding and reranking models on this machine.
 struct ModelCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "model",
-        abstract: "Fetch, list and choose the models that recall finds and ranks with.",
+        abstract: "Download and choose models for semantic recall.",
         discussion: """
             mneme model fetch
             mneme model fetch e5-small-v2 && mneme model use e5-small-v2
@@ -18,33 +18,35 @@ struct ModelCommand: AsyncParsableCommand {
             """,
         subcommands: [Fetch.self, List.self, ModelUseCommand.self])
 
-    /// Where a node with this environment looks for the model.
+    /// Returns the directory in which a node with this environment looks for the model.
     private static func folder(of model: KnownModel) throws(ToolError) -> String {
         let environment = ProcessInfo.processInfo.environment
         if model == .defaultEmbedder, let named = environment["MNEME_MODEL_DIR"], !named.isEmpty { return named }
         guard let folder = ModelFolders(environment: environment).folder(of: model) else {
-            throw ToolError("there is no place for models: set HOME or XDG_CACHE_HOME")
+            throw ToolError("cannot choose a directory for models: set HOME or XDG_CACHE_HOME")
         }
         return folder
     }
 
     struct Fetch: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Fetch models from huggingface.co, or from the mirror in $HF_ENDPOINT.",
-            discussion: "Every file is checked by SHA-256. A fetch that was interrupted goes on where it ended.")
+            abstract: "Download models from huggingface.co or $HF_ENDPOINT.",
+            discussion: "Every file is verified by SHA-256. An interrupted download resumes where it stopped.")
 
-        @Argument(help: "As in `mneme model list`. (default: the default embedder and the reranker)")
+        @Argument(help: "Names from `mneme model list`. (default: the default embedding model and the reranker)")
         var names: [String] = []
-        @Option(name: .customLong("dir"), help: "Put the files of one model here. (default: where a node looks)")
+        @Option(
+            name: .customLong("dir"), help: "Download one model into this directory. (default: where nodes look for it)"
+        )
         var directory: String?
 
         func validate() throws {
             if let unknown = names.first(where: { KnownModel.named($0) == nil }) {
                 let known = KnownModel.all.map(\.name).joined(separator: ", ")
-                throw ValidationError("no model is called '\(unknown)'; there are \(known)")
+                throw ValidationError("unknown model '\(unknown)'; use one of \(known)")
             }
             if let directory, directory.isEmpty || names.count != 1 {
-                throw ValidationError("--dir takes a folder, and the name of exactly one model")
+                throw ValidationError("--dir needs a directory and exactly one model name")
             }
         }
 
@@ -59,7 +61,7 @@ struct ModelCommand: AsyncParsableCommand {
                     switch event {
                     case .progress(let file, let count):
                         line.show("\(model.name) \(file.name)", done: count, of: file.byteCount)
-                    case .setAside(let path): line.note("a file with other content was in the way; it is now \(path)")
+                    case .setAside(let path): line.note("an existing file with different content was moved to \(path)")
                     }
                 }
                 line.finish()
@@ -81,7 +83,8 @@ struct ModelCommand: AsyncParsableCommand {
     }
 
     struct List: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Show which models there are, and which are here.")
+        static let configuration = CommandConfiguration(
+            abstract: "List the known models and whether they are downloaded.")
 
         @Flag(help: "Print JSON, with the address, size and SHA-256 of every file.")
         var json = false
@@ -109,7 +112,7 @@ struct ModelCommand: AsyncParsableCommand {
                     "folder": .string(folder), "files": .array(files),
                 ])
             }
-            if json { Output.json((["models": .array(documents)] as JSONValue).text) } else { print(block: table.text) }
+            if json { print((["models": .array(documents)] as JSONValue).text) } else { print(block: table.text) }
         }
     }
 }

@@ -3,21 +3,21 @@ import Client
 import ClusterTools
 import JSON
 
-/// `mneme model use`: the embedding model of a cluster.
+/// `mneme model use`: changes a cluster's embedding model.
 struct ModelUseCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "use", abstract: "Change the embedding model of a running cluster, or of a single node.",
+        commandName: "use", abstract: "Change the embedding model of a running cluster or node.",
         discussion: """
             mneme model fetch e5-small-v2      # on every machine
             mneme model use e5-small-v2
 
-            The model before answers until every memory has its new vectors. The cluster goes on with that when this
-            command has ended; `mneme cluster status` shows how far it is.
+            The previous model serves recalls until every memory has been embedded again. That continues after this \
+            command exits, and `mneme cluster status` shows the progress.
             """)
 
-    @Argument(help: "As in `mneme model list`.")
+    @Argument(help: "A name from `mneme model list`.")
     var name: String
-    @Flag(help: "Go on although nodes lack the model. They recall by words alone until they have it.")
+    @Flag(help: "Continue even if some nodes lack the model. They use keyword recall until they have it.")
     var force = false
     @OptionGroup var change: ChangeArguments
 
@@ -32,11 +32,11 @@ struct ModelUseCommand: AsyncParsableCommand {
         if change.client.json {
             var object = answer.objectValue ?? JSONObject()
             object["state"] = .string(isDone ? "done" : "under way")
-            Output.json(JSONValue.object(object).text)
+            print(JSONValue.object(object).text)
         } else if isDone {
             print("done: the cluster uses \(tag)")
         } else {
-            print("under way: the cluster changes to \(tag) by itself; `mneme cluster status` shows how far it is")
+            print("under way: the cluster is switching to \(tag); `mneme cluster status` shows the progress")
         }
         if !isDone, change.wait > 0 { throw ExitCode(ExitStatus.failure) }
     }
@@ -44,7 +44,7 @@ struct ModelUseCommand: AsyncParsableCommand {
     /// - Returns: whether the cluster has switched to the model in time.
     private func wait(for tag: String, _ client: MemoryClient) async throws -> Bool {
         let deadline = ContinuousClock.now + .seconds(change.wait)
-        // A node that is behind may not know of the change yet, so only one that was seen can be called off.
+        // A lagging node may not know of the change yet, so it counts as cancelled only after it has been seen.
         var wasSeen = false
         while ContinuousClock.now < deadline {
             let model = try await client.document("GET", "/cluster/v1/status")["model"]
@@ -52,7 +52,7 @@ struct ModelUseCommand: AsyncParsableCommand {
             if model?["next"]?.stringValue == tag {
                 wasSeen = true
             } else if wasSeen {
-                Console.error("the change to \(tag) was called off or replaced by another `mneme model use`")
+                Console.error("the change to \(tag) was cancelled or replaced by another `mneme model use`")
                 throw ExitCode(ExitStatus.failure)
             }
             try await Task.sleep(for: .milliseconds(200))

@@ -9,21 +9,22 @@ import Posix
 import Server
 import StateMachine
 
-/// `mneme personal`: the node that `mneme mcp` and the memory commands start by themselves.
+/// `mneme personal`: manages the node that `mneme mcp` and the memory commands start on demand.
 struct PersonalCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "personal", abstract: "Look at, or stop, your own node, which starts and ends by itself.",
+        commandName: "personal", abstract: "Inspect or stop your automatically started node.",
         subcommands: [Status.self, Stop.self, Run.self], defaultSubcommand: Status.self)
 
-    /// A release that keeps the feature level raises the last term, so that its node replaces a running older one.
+    /// A newer generation replaces a running node. A release that keeps the feature level must increment the last term.
     static let generation = Int(FeatureLevel.max) * 1_000 + 1
     static let node = PersonalNode(
         .usual(ProcessInfo.processInfo.environment),
         build: .init(generation: generation, executable: SystemText.ownExecutable()))
 
     struct Status: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Say where your node is, and whether it runs.")
-        @Flag(help: "One line of JSON on standard output.") var json = false
+        static let configuration = CommandConfiguration(
+            abstract: "Show where your personal node is and whether it is running.")
+        @Flag(help: "Print one line of JSON.") var json = false
 
         func run() async throws {
             let directory = node.directory
@@ -38,12 +39,14 @@ struct PersonalCommand: ParsableCommand {
     }
 
     struct Stop: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Stop your node. The next call starts it again.")
+        static let configuration = CommandConfiguration(
+            abstract: "Stop your personal node. The next use starts it again.")
 
         func run() async throws { try await node.stop(until: .now + .seconds(60)) }
     }
 
-    /// Builds start each other by this command, so its form stays: the directory, and its lock as standard input.
+    /// Runs the personal node. Other releases invoke this, so its interface must not change: the directory as the
+    /// argument, and its lock as standard input.
     struct Run: AsyncParsableCommand {
         static let configuration = CommandConfiguration(shouldDisplay: false)
         private static let idleSecondsDefault: UInt32 = 300
@@ -56,8 +59,8 @@ struct PersonalCommand: ParsableCommand {
             configuration.model = .ofEnvironment
             let settings = NodeSettings(in: PersonalDirectory(path: directory))
             configuration.take(settings)
-            let usualSeconds = settings == nil ? Self.idleSecondsDefault : NodeSettings.idleSeconds
-            guard let idleSeconds = UInt32(environment["MNEME_IDLE_SECONDS"] ?? "\(usualSeconds)"),
+            let defaultSeconds = settings == nil ? Self.idleSecondsDefault : NodeSettings.idleSeconds
+            guard let idleSeconds = UInt32(environment["MNEME_IDLE_SECONDS"] ?? "\(defaultSeconds)"),
                 idleSeconds > 0
             else { throw ToolError("MNEME_IDLE_SECONDS must be a number of seconds, at least 1") }
             try enter()
@@ -82,24 +85,24 @@ struct PersonalCommand: ParsableCommand {
             let flags = ServeFlags(dataDirectory: data, host: "127.0.0.1", port: 0)
             var configuration = try ServeConfiguration(flags: flags, founding: ServeConfiguration.founding(of: flags))
             configuration.listen = nil
-            configuration.takePersonalSizes()
+            configuration.usePersonalSizes()
             return configuration
         }
     }
 }
 
 extension ServeConfiguration {
-    mutating func takePersonalSizes() {
-        // Segments are allocated ahead, and a laptop should not pay a server's room for a few notes.
+    mutating func usePersonalSizes() {
+        // Segments are preallocated, so a personal node uses small ones to save disk space.
         segmentBytes = 16 << 20
         checkpointBytes = segmentBytes
-        // Entries are kept for followers, and there are none.
+        // Log entries are retained for followers, and a personal node has none.
         compactionKeepEntries = 100
     }
 }
 
 extension ModelChoice {
-    /// For a node that is about to change its working directory, behind which a relative path would lead elsewhere.
+    /// The model from the environment, with an absolute path because the node is about to change its working directory.
     static var ofEnvironment: ModelChoice {
         let environment = ProcessInfo.processInfo.environment
         guard let model = environment["MNEME_MODEL_DIR"], !model.isEmpty, environment["MNEME_EMBEDDINGS"] != "off"
@@ -111,8 +114,8 @@ extension ModelChoice {
 }
 
 extension ClientArguments {
-    /// For the commands about memories: the named endpoints, else a server on this machine, else the person's own node.
-    /// Commands about a cluster never fall back, because that would hide a server that is down.
+    /// The endpoints for memory commands: those given, else a server on this machine, else the personal node. Cluster
+    /// commands never fall back to the personal node, because that would hide a server that is down.
     func memoryEndpoints() async throws -> [Endpoint] {
         guard !Self.areNamed(endpoints), await !PersonalNode.isServed(at: .default) else {
             return try parsedEndpoints()
@@ -120,7 +123,8 @@ extension ClientArguments {
         let node = PersonalCommand.node
         let deadline = ContinuousClock.now + .seconds(timeout)
         if try await node.report(until: deadline) == nil {
-            Console.error("note: no server at \(Endpoint.default); starting your own node in \(node.directory.path)")
+            Console.error(
+                "note: no server at \(Endpoint.default); starting your personal node in \(node.directory.path)")
         }
         try await node.reach(until: deadline)
         return [node.directory.endpoint]

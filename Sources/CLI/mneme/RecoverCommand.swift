@@ -3,29 +3,30 @@ import Client
 import ClusterTools
 import Server
 
-/// `mneme recover`: a node whose directory is damaged starts anew and gets everything from its peers.
+/// `mneme recover`: replaces a damaged node with a new one that gets its data from the peers.
 ///
-/// The directory is checked, then the cluster is asked, and only then is the directory changed.
+/// The directory is changed only after it has been checked and the cluster has accepted the replacement.
 struct RecoverCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "recover",
-        abstract: "Put a damaged data directory aside and rebuild the node from its peers.",
+        abstract: "Rebuild a damaged node from its peers.",
         discussion: """
             mneme recover --from-peers http://10.0.0.1:9077,http://10.0.0.2:9077 --data-dir /var/lib/mneme
             mneme recover --from-peers http://10.0.0.1:9077 --data-dir n3 --replaces 3 --advertise 10.0.0.3:9177
 
-            For a stopped node that refuses to start because its log or database is damaged, while a majority of the others
-            runs. The cluster takes in a new node with a new id in its place; the old directory is set aside, not deleted.
-            Then start it with: mneme serve --data-dir DIR. Nothing is lost: what was acknowledged is on a majority.
+            Use this for a stopped node that cannot start because its log or database is damaged, while a majority of \
+            the cluster is running. The node is replaced by one with a new id, and its old directory is moved aside. \
+            Then start it with: mneme serve --data-dir DIR. No acknowledged write is lost, because a majority has each \
+            one.
             """)
 
-    @Option(name: .long, help: ArgumentHelp("Nodes of the cluster that run.", valueName: "http://a,b"))
+    @Option(name: .long, help: ArgumentHelp("Running nodes of the cluster.", valueName: "http://a,b"))
     var fromPeers: String
     @Option(name: .customLong("data-dir"), help: "Directory of the damaged node.")
     var dataDirectory = "./mneme-data"
-    @Option(help: "Id of the damaged node, when its directory does not tell.")
+    @Option(help: "Id of the damaged node, if it cannot be read from the directory.")
     var replaces: UInt64?
-    @Option(help: "HOST:PORT of its Raft listener (default: the one it had).")
+    @Option(help: "HOST:PORT of the node's Raft listener. (default: its previous address)")
     var advertise: String?
     @Option(help: ArgumentHelp("Bytes of one log segment.", visibility: .hidden))
     var segmentBytes = 64 << 20
@@ -37,10 +38,10 @@ struct RecoverCommand: AsyncParsableCommand {
         }
         let directory: String
         do { directory = try SetAsideCheck.run(dataDirectory) } catch { throw ServeFailure(message: "\(error)") }
-        let found = knownFounding()
+        let found = storedIdentity()
         guard let address = advertise ?? found?.address.map({ "\($0)" }) else {
             throw ValidationError(
-                "the directory does not say where this node is reached: give --advertise HOST:PORT")
+                "the node's address cannot be read from the directory: give --advertise HOST:PORT")
         }
         let traces = ClusterJoin.Traces(
             identity: found?.identity ?? 0, incarnations: NodeRebuild.knownIncarnations(in: directory),
@@ -62,15 +63,15 @@ struct RecoverCommand: AsyncParsableCommand {
                 "node \(outcome.nodeID) takes its place; start it with: mneme serve --data-dir \(dataDirectory) "
                     + "and the --host and --port it had")
             if endpoints.contains(where: { $0.trust != nil }) {
-                print("its --certs must be for the new number: mneme certs create --nodes \(outcome.nodeID)=HOST")
+                print("its --certs must be for the new node id: mneme certs create --nodes \(outcome.nodeID)=HOST")
             }
         } catch {
             throw ServeFailure(message: "\(error)")
         }
     }
 
-    /// What the directory still says of itself; a damaged file says nothing.
-    private func knownFounding() -> Founding? {
+    /// Reads the node's identity from its directory. Returns nil if that file is damaged.
+    private func storedIdentity() -> Founding? {
         let flags = ServeFlags(dataDirectory: dataDirectory, host: "127.0.0.1", port: 0)
         do {
             return try ServeConfiguration.founding(of: flags)

@@ -1,21 +1,21 @@
 import ArgumentParser
 import Server
 
-/// The flags of `mneme serve` that concern the reranker.
+/// The reranker flags of `mneme serve`.
 struct RerankFlags: ParsableArguments {
     private static let usual = RerankerChoice().options
 
     @Option(
         help: """
-            on: unless a recall says rerank=false; request: only if it says rerank=true; off. \
-            (default: $MNEME_RERANK, else on if the reranker was fetched)
+            When to rerank: on (unless a recall sets rerank=false), request (only if it sets rerank=true) or off. \
+            (default: $MNEME_RERANK, else on if the reranker is downloaded)
             """)
     var rerank: String?
-    @Option(help: "Name or directory of the reranker. (default: those that `mneme model fetch` has fetched)")
+    @Option(help: "Name or directory of the reranker. (default: the one downloaded by `mneme model fetch`)")
     var rerankModel: String?
-    @Option(help: "So many of the best candidates are read, 1 to 100.")
+    @Option(help: "Number of top candidates to rerank, 1 to 100.")
     var rerankCandidates = RerankFlags.usual.candidatesMax
-    @Option(help: "Milliseconds that a recall may spend on it, 1 to 10000; it reads fewer to keep them.")
+    @Option(help: "Time budget per recall in milliseconds, 1 to 10000; fewer candidates are reranked to meet it.")
     var rerankBudgetMs = RerankFlags.usual.budgetMilliseconds
 
     func validate() throws {

@@ -5,11 +5,11 @@ import JSON
 import RaftTCP
 import Server
 
-/// `mneme restore`: a new cluster from a backup, or from one data directory or a copy of it.
+/// `mneme restore`: creates a new cluster from a backup, or from a data directory or a copy of one.
 struct RestoreSubcommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore",
-        abstract: "Found a new cluster from a backup, or from one data directory.",
+        abstract: "Create a cluster from a backup or data directory.",
         discussion: """
             mneme restore --from mneme.tar --data-dir /var/lib/mneme-new
             mneme serve --data-dir /var/lib/mneme-new
@@ -18,31 +18,32 @@ struct RestoreSubcommand: ParsableCommand {
               mneme restore --from mneme.tar --data-dir /var/lib/mneme-new --node-id 1 \\
                 --peer 1=10.0.0.1:9177 --peer 2=10.0.0.2:9177 --peer 3=10.0.0.3:9177
 
-            The source is a file of mneme backup, or the directory of a stopped node with log/ and store/ of one moment;
-            it is not changed. The new cluster has everything that the source had, and a name of its own, so its nodes
-            and those of the old one refuse each other. Others join it with mneme serve --join.
+            The source is a file made by mneme backup, or a stopped node's directory whose log/ and store/ are from \
+            the same moment. It is not changed. The new cluster has all of the source's data and a new name, so its \
+            nodes and the old cluster's reject each other. Add further nodes with mneme serve --join.
             """)
 
     @Option(
         name: .customLong("from"),
-        help: ArgumentHelp("A backup, - for one on standard input, or a data directory.", valueName: "path"))
+        help: ArgumentHelp("A backup file, - for standard input, or a data directory.", valueName: "path"))
     var source: String
     @Option(name: .customLong("data-dir"), help: "Directory of the new node; must not exist, or be empty.")
     var dataDirectory: String
     @Option(
         name: .customLong("cluster-id"),
-        help: "Name of the new cluster; 16 digits are added (default: the old name).")
+        help: "Name of the new cluster, to which 16 digits are appended. (default: the old name)")
     var clusterID: String?
     @Option(
         help: ArgumentHelp(
-            "Where other nodes will reach this one (default for a directory: where they reached the source).",
+            "Address at which other nodes reach this one. (default for a directory: the source's address)",
             valueName: "host:port"))
     var advertise: String?
-    @Option(name: .customLong("peer"), help: "From a backup: a founder as ID=HOST:PORT; once per founder.")
+    @Option(
+        name: .customLong("peer"), help: "With a backup: an initial member as ID=HOST:PORT; repeat for each member.")
     var peers: [String] = []
-    @Option(help: "From a backup: which of the founders this directory is for.")
+    @Option(help: "With a backup: the initial member that this directory is for.")
     var nodeID: UInt64?
-    @Flag(help: "One line of JSON on standard output.")
+    @Flag(help: "Print one line of JSON.")
     var json = false
     @Option(help: ArgumentHelp("Bytes of one log segment.", visibility: .hidden))
     var segmentBytes = 64 << 20
@@ -72,7 +73,11 @@ struct RestoreSubcommand: ParsableCommand {
     private func restoreDirectory(exists: Bool) throws -> DirectoryRestore.Outcome {
         guard !exists || (peers.isEmpty && nodeID == nil) else {
             throw ValidationError(
-                "--peer and --node-id go with a file of mneme backup. A directory founds one node, which others join")
+                """
+                --peer and --node-id require a file of mneme backup. A directory restores one node, which others then \
+                join
+                """
+            )
         }
         var restore = DirectoryRestore(source: source, target: dataDirectory, name: clusterID)
         if let advertise {
@@ -118,13 +123,18 @@ struct RestoreSubcommand: ParsableCommand {
                 + "\(outcome.lastIndex) of the old log; start node \(outcome.nodeID) with: "
                 + "mneme serve --data-dir \(dataDirectory.shellWord)")
         if peers.count > 1 {
-            print("it serves once all \(peers.count) founders run; each must print this same cluster name")
+            print(
+                "it serves once all \(peers.count) initial members are running; each must print this same cluster name")
         }
-        print("flags for TLS and keys are not restored: give them again, with --certs for this number and cluster name")
+        print(
+            "flags for TLS and keys are not restored: give them again, with --certs for this node id and cluster name")
         if !outcome.peers.isEmpty { warnAboutPeers(outcome.peers) }
         if outcome.expired > 0 {
             print(
-                "expired already, so that no list or recall shows them: \(outcome.expired) of \(outcome.memories) memories"
+                """
+                expired already, so that no list or recall shows them: \(outcome.expired) of \(outcome.memories) \
+                memories
+                """
             )
         }
     }

@@ -5,11 +5,11 @@ import Foundation
 import Logging
 import Server
 
-/// `mneme serve`: one node. Without flags it is a Raft group of one in ./mneme-data.
+/// `mneme serve`: runs one node. Without flags it is a single-node cluster in ./mneme-data.
 struct ServeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "serve",
-        abstract: "Run one node.",
+        abstract: "Run a server node.",
         discussion: """
             Without flags: a single node in ./mneme-data on http://127.0.0.1:9077.
 
@@ -19,48 +19,56 @@ struct ServeCommand: AsyncParsableCommand {
               mneme serve --node-id 1 --cluster-id prod --data-dir n1 --port 9077 \\
                 --peer 1=127.0.0.1:9177 --peer 2=127.0.0.1:9178 --peer 3=127.0.0.1:9179
 
-            Every founder is named by --peer on every founder, this one included. The directory remembers them: a restart
-            needs --data-dir only. Later nodes join a running cluster by themselves:
+            Give every initial member a --peer flag for each initial member, including itself. They are saved in the \
+            data directory, so a restart needs only --data-dir. Further nodes join a running cluster with --join:
               mneme serve --join http://127.0.0.1:9077 --data-dir n4 --port 9080 --raft-port 9180
               mneme serve --join http://127.0.0.1:9077 --data-dir n5 --port 9081 --raft-port 9181 --replaces 2
 
-            A node ends with code 0 when the cluster removes it, with 78 when the cluster does not take it, with 70 when
-            its disk fails. Without --certs the port for other nodes trusts its network; see `mneme certs create`.
+            The exit code is 0 if the cluster removes the node, 78 if the cluster rejects it, and 70 if its disk \
+            fails. Without --certs, the Raft port is not authenticated; see `mneme certs create`.
             """)
 
-    @Option(name: .customLong("data-dir"), help: "Directory for log and database; created when missing.")
+    @Option(name: .customLong("data-dir"), help: "Directory for the log and database; created if missing.")
     var dataDirectory = "./mneme-data"
     @Option(help: "Address for HTTP clients.")
     var host = "127.0.0.1"
     @Option(help: "Port for HTTP clients; 0 picks a free one.")
     var port = 9077
     @OptionGroup(title: "TLS and browsers") var transport: TransportFlags
-    @Option(help: "This node's number, at least 1; never reuse one whose data is gone. (default: 1, or the next free)")
+    @Option(
+        help:
+            """
+            Id of this node, at least 1. Never reuse the id of a node whose data is lost. (default: 1, or the next \
+            free id)
+            """
+    )
     var nodeID: UInt64?
     @Option(help: "Name of the cluster, the same on all its nodes. (default: mneme)")
     var clusterID: String?
-    @Option(name: .customLong("peer"), help: "A founder as ID=HOST:PORT of its Raft listener; once per founder.")
+    @Option(
+        name: .customLong("peer"),
+        help: "An initial member as ID=HOST:PORT of its Raft listener; repeat for each member.")
     var peers: [String] = []
-    @Option(help: "Port for other nodes (default: the one that --peer names for this node).")
+    @Option(help: "Port for Raft connections. (default: this node's port in --peer)")
     var raftPort: Int?
-    @Option(help: "Address to listen on for other nodes (default: the one that they dial).")
+    @Option(help: "Address to listen on for Raft connections. (default: the address that other nodes connect to)")
     var raftHost: String?
-    @Option(help: ArgumentHelp("Join a running cluster through this node, or several.", valueName: "http://a,b"))
+    @Option(help: ArgumentHelp("Join a running cluster through these nodes.", valueName: "http://a,b"))
     var join: String?
     @Option(
-        help: "HOST:PORT where the others reach this node: with --join, or when its machine was given a new address.")
+        help: "HOST:PORT at which other nodes reach this one. Use it with --join, or after the address has changed.")
     var advertise: String?
-    @Option(help: "With --join: 0 to 255; voters of the highest priority lead when they can. (default: 100)")
+    @Option(help: "With --join: leader priority, 0 to 255; the available voter with the highest leads. (default: 100)")
     var priority: UInt8?
-    @Option(help: "With --join: the voter that leaves as soon as this node votes.")
+    @Option(help: "With --join: the voter to remove once this node votes.")
     var replaces: UInt64?
-    @Flag(help: "With --join: stay a learner until somebody promotes this node.")
+    @Flag(help: "With --join: stay a learner until promoted.")
     var learner = false
-    @Flag(help: "Serve reads under the leader's lease; the same on all nodes. Needs clocks that run evenly.")
+    @Flag(help: "Serve reads under the leader lease. Set it on all nodes; it requires bounded clock drift.")
     var leaseReads = false
-    @Option(help: "Seconds between two collections of expired memories, 1 to 86400.")
+    @Option(help: "Seconds between removals of expired memories, 1 to 86400.")
     var gcInterval: Int64 = 1_800
-    @Flag(help: "Delete what expires or is forgotten instead of moving it to the archive.")
+    @Flag(help: "Delete expired and forgotten memories instead of archiving them.")
     var noArchiveOnGc = false
     @Option(help: "Purge archived memories that are older than this many days. (default: keep them)")
     var archiveMaxDays: Int64?
@@ -70,14 +78,14 @@ struct ServeCommand: AsyncParsableCommand {
             (default: $MNEME_MODEL_DIR, $MNEME_MODEL, or ~/.cache/mneme/model if it is there)
             """)
     var model: String?
-    @Flag(help: "Recall by words alone, whether or not there is a model.")
+    @Flag(help: "Use keyword recall only, even if a model is available.")
     var noEmbeddings = false
-    @OptionGroup(title: "The reranker") var reranker: RerankFlags
-    @OptionGroup(title: "Stores of v0.6.3 beside this one") var federation: FederationFlags
-    @OptionGroup(title: "Who is let in") var keys: KeyFlags
-    @Flag(help: "End when the process that started this one ends.")
+    @OptionGroup(title: "Reranking") var reranker: RerankFlags
+    @OptionGroup(title: "Federation with v0.6.3 peers") var federation: FederationFlags
+    @OptionGroup(title: "Authentication") var keys: AuthFlags
+    @Flag(help: "Exit when the parent process exits.")
     var exitWithParent = false
-    @Option(help: "trace, debug, info, notice, warning, error or critical.")
+    @Option(help: "Log level: trace, debug, info, notice, warning, error or critical.")
     var logLevel = "info"
     @Option(help: ArgumentHelp("Bytes of one log segment.", visibility: .hidden))
     var segmentBytes = 64 << 20
@@ -110,7 +118,7 @@ struct ServeCommand: AsyncParsableCommand {
 
     func run() async throws { try await run { _ in } }
 
-    /// - Parameter adjust: has the last word on the configuration.
+    /// - Parameter adjust: modifies the configuration after all flags have been applied.
     func run(adjust: (inout ServeConfiguration) -> Void) async throws {
         #if MUTANTS
         try ChosenMutant.choose()
@@ -138,10 +146,10 @@ struct ServeCommand: AsyncParsableCommand {
         if exitWithParent { ParentWatch.endWithParent() }
         let joinMonitor = Task { [check = joinCheck.take(), logger] in
             guard let check, let other = await check.waitForRestoredCluster() else { return }
-            // No orderly stop, so that no further write is acknowledged.
+            // Skip the graceful shutdown, so that no further write is acknowledged.
             logger.critical("stopping at once: \(check.refusal(other))")
             NodeOutput.drain()
-            _exit(ServeCommand.notTaken)
+            _exit(ServeCommand.rejectedExitCode)
         }
         defer { joinMonitor.cancel() }
         let end: NodeEnd
@@ -150,14 +158,17 @@ struct ServeCommand: AsyncParsableCommand {
         } catch {
             throw ServeFailure(message: "\(error)")
         }
-        if case .refused(let reason) = end { ProcessLife.end(ServeCommand.notTaken, saying: "Error: \(reason)") }
+        if case .refused(let reason) = end {
+            ProcessLifecycle.end(ServeCommand.rejectedExitCode, saying: "Error: \(reason)")
+        }
     }
 
-    /// EX_CONFIG: starting again changes nothing, so a supervisor should not try.
-    private static let notTaken: Int32 = 78
+    /// EX_CONFIG: a restart would fail in the same way, so a supervisor should not retry.
+    private static let rejectedExitCode: Int32 = 78
 
-    /// Who this node is: what its directory says, what the cluster it joins says, or what the flags say.
-    /// - Returns: also the check of `--join` against an existing directory, which goes on while the node runs.
+    /// Determines the node's identity from its directory, else from the cluster that it joins, else from the flags.
+    /// - Returns: the configuration, and the check of `--join` against an existing directory, which continues while the
+    ///   node runs.
     private func identified(logger: Logger) async throws -> (ServeConfiguration, JoinCheck?) {
         var flags = ServeFlags(
             dataDirectory: dataDirectory, host: host, port: port, nodeID: nodeID, clusterName: clusterID, peers: peers,
@@ -170,7 +181,7 @@ struct ServeCommand: AsyncParsableCommand {
             var unused: ExistingDirectory?
             if let other = await check?.findOtherCluster(), let failed = check.take() {
                 guard failed.directory.isUnusedFounder else {
-                    ProcessLife.end(ServeCommand.notTaken, saying: "Error: \(failed.refusal(other))")
+                    ProcessLifecycle.end(ServeCommand.rejectedExitCode, saying: "Error: \(failed.refusal(other))")
                 }
                 _ = try SetAsideCheck.run(dataDirectory)
                 unused = failed.directory
@@ -179,7 +190,8 @@ struct ServeCommand: AsyncParsableCommand {
             if founding == nil { try flags.takeNumberOfCertificate() }
             if founding == nil, let join { founding = try await joined(flags, join) }
             if let path = try unused?.setAside() {
-                logger.notice("\(dataDirectory) held a founder that never took part in a cluster; it is now \(path)")
+                logger.notice(
+                    "\(dataDirectory) held an initial member that never took part in a cluster; it is now \(path)")
             }
             return (try ServeConfiguration(flags: flags, founding: founding), check)
         } catch let problem as ServeConfiguration.Problem {
@@ -228,7 +240,7 @@ struct ServeCommand: AsyncParsableCommand {
     }
 }
 
-/// Why the node could not start or had to stop; printed as it is, exit code 1.
+/// The reason why a node could not start or had to stop. The exit code is 1.
 struct ServeFailure: Error, CustomStringConvertible {
     var message: String
     var description: String { message }

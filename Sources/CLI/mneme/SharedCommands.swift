@@ -1,93 +1,112 @@
 import ArgumentParser
-import ClusterTools
-import Foundation
 import LegacyCLI
-import Operations
-import PersonalNode
-import Posix
-import Server
 
-/// Joins the commands of v0.6.3, which have a parser of their own, to this executable.
-enum SharedCommands {
-    /// Entries for the help and the manual of `mneme`. They never run, because `take` comes first.
-    static var entries: [any ParsableCommand.Type] {
-        sequence(first: First.self as any Place.Type) { $0.next }.prefix(Program.sharedCommands.count).map { $0.entry }
-    }
-
-    static func take(_ words: [String]) -> Bool {
-        Program.takes(words, isCalledByFormerName: Mneme.isCalledByFormerName) {
-            Mneme.configuration.subcommands.map { $0._commandName }
-        }
-    }
-
-    static func run(_ words: [String]) async throws {
-        let surroundings = Surroundings(
-            isCalledByFormerName: Mneme.isCalledByFormerName, personal: PersonalCommand.node,
-            connect: { words in
-                let client: ClientArguments
-                do { client = try ClientArguments.parse(words) } catch {
-                    ProcessLife.end(ExitStatus.usage, saying: "error: " + ClientArguments.message(for: error))
-                }
-                return (try await client.memoryEndpoints(), client.options(agentID: nil))
-            },
-            localTime: { try LocalTime.begin($0) }, serve: { try await serve($0, in: $1) })
-        do { try await Program.run(words, in: surroundings) } catch let failure as CommandFailure {
-            ProcessLife.end(failure.code, saying: failure.description)
-        }
-    }
-
-    private static func serve(_ words: [String], in directory: PersonalDirectory) async throws {
-        let command: ServeCommand
-        // For v0.6.3 it is no wrong usage when values that it could parse do not fit together.
-        do { command = try ServeCommand.parse(words + ["--data-dir=\(directory.path)/data"]) } catch {
-            throw ToolError(ServeCommand.message(for: error))
-        }
-        let model = ModelChoice.ofEnvironment
-        guard chdir(directory.path) == 0 else { throw ToolError("enter \(directory.path)", errno: errno) }
-        umask(0o077)
-        try await command.run { configuration in
-            if configuration.model == .usual { configuration.model = model }
-            configuration.takePersonalSizes()
-            configuration.take(NodeSettings(in: directory))
-            configuration.personal = PersonalListener(
-                directory: directory.path, socketName: PersonalDirectory.socketName, idleTime: nil,
-                generation: NodeSettings.servingGeneration)
-        }
-    }
+/// A command that `mneme` shares with `ai-memory`.
+///
+/// Its one declaration is the `Subcommand` in `LegacyCLI`. This protocol presents that declaration to ArgumentParser,
+/// which generates the help, the manual page and the completions from it. `LegacyDispatch` parses and runs the command,
+/// so that it accepts the same words under both names.
+protocol SharedCommand: ParsableCommand, CustomReflectable {
+    /// The command names after `mneme`.
+    static var path: [String] { get }
+    static var actions: [any ParsableCommand.Type] { get }
 }
 
-extension ServeConfiguration {
-    mutating func take(_ settings: NodeSettings?) {
-        guard let settings else { return }
-        timeToLive = TimeToLive(
-            shortSeconds: settings.shortSeconds, midSeconds: settings.midSeconds, longSeconds: settings.longSeconds)
-        archivesOnCollect = settings.archivesOnCollect
-        if !settings.usesModel { model = .none }
-    }
-}
+extension SharedCommand {
+    static var actions: [any ParsableCommand.Type] { [] }
 
-/// ArgumentParser knows a command by its type, so each row gets one by its place: `First`, `After<First>`, and so on.
-private protocol Place: Sendable {
-    static var index: Int { get }
-}
-
-extension Place {
-    static var next: any Place.Type { After<Self>.self }
-    static var entry: any ParsableCommand.Type { Entry<Self>.self }
-}
-
-private enum First: Place {
-    static let index = 0
-}
-
-private enum After<Previous: Place>: Place {
-    static var index: Int { Previous.index + 1 }
-}
-
-private struct Entry<Row: Place>: ParsableCommand {
     static var configuration: CommandConfiguration {
-        let (name, summary) = Program.sharedCommands[Row.index]
+        let declaration = Program.sharedCommand(at: path)
         return CommandConfiguration(
-            commandName: name, abstract: summary + ".", discussion: "'mneme \(name) --help' shows its options.")
+            commandName: declaration.name, abstract: declaration.summary + ".", subcommands: actions)
+    }
+
+    /// ArgumentParser finds a command's options by reflection, so the declared parameters are listed as properties.
+    var customMirror: Mirror {
+        let parameters = Program.sharedCommand(at: Self.path).parameters
+        var children: [Mirror.Child] = parameters.map { ($0.name, $0.property) }
+        if Self.actions.isEmpty {
+            if !parameters.contains(where: { $0.name == "agent-id" }) {
+                children.append(("agent-id", Option<String?>(help: ClientArguments.agentHelp)))
+            }
+            children.append(("client", OptionGroup<ClientArguments>()))
+        }
+        return Mirror(self, children: children)
+    }
+
+    /// Decodes nothing. Debug builds of ArgumentParser require a container that has a key for every property.
+    init(from decoder: any Decoder) throws {
+        _ = try decoder.container(keyedBy: AnyKey.self)
+        self.init()
+    }
+}
+
+private struct AnyKey: CodingKey {
+    let stringValue: String
+    var intValue: Int? { nil }
+
+    init(stringValue: String) { self.stringValue = stringValue }
+    init?(intValue: Int) { nil }
+}
+
+extension Parameter {
+    /// The ArgumentParser property wrapper that describes this parameter.
+    fileprivate var property: Any {
+        let text = ArgumentHelp(help + ".", valueName: name)
+        let completion: CompletionKind? = kind == .path ? .file() : nil
+        let short: [NameSpecification.Element] = letter.map { [.customShort($0)] } ?? []
+        let names = NameSpecification(short + [.customLong(name)])
+        if isPositional { return Argument<String>(help: text, completion: completion) }
+        if kind == .flag { return Flag<Bool>(wrappedValue: false, name: names, help: text) }
+        if isRepeatable { return Option<[String]>(wrappedValue: [], name: names, help: text) }
+        if isRequired { return Option<String>(name: names, help: text, completion: completion) }
+        guard let fallback else { return Option<String?>(name: names, help: text, completion: completion) }
+        return Option<String>(wrappedValue: fallback, name: names, help: text, completion: completion)
+    }
+}
+
+/// ArgumentParser identifies commands by type, so each shared command has one here.
+enum Shared {
+    struct Update: SharedCommand { static let path = ["update"] }
+    struct Promote: SharedCommand { static let path = ["promote"] }
+    struct Link: SharedCommand { static let path = ["link"] }
+    struct Resolve: SharedCommand { static let path = ["resolve"] }
+    struct Forget: SharedCommand { static let path = ["forget"] }
+    struct Consolidate: SharedCommand { static let path = ["consolidate"] }
+    struct AutoConsolidate: SharedCommand { static let path = ["auto-consolidate"] }
+    struct GC: SharedCommand { static let path = ["gc"] }
+    struct Stats: SharedCommand { static let path = ["stats"] }
+    struct Namespaces: SharedCommand { static let path = ["namespaces"] }
+    struct Export: SharedCommand { static let path = ["export"] }
+    struct Mine: SharedCommand { static let path = ["mine"] }
+    struct Curator: SharedCommand { static let path = ["curator"] }
+    struct Shell: SharedCommand { static let path = ["shell"] }
+    struct Bench: SharedCommand { static let path = ["bench"] }
+
+    struct Archive: SharedCommand {
+        static let path = ["archive"]
+        static let actions: [any ParsableCommand.Type] = [List.self, Restore.self, Purge.self, Stats.self]
+
+        struct List: SharedCommand { static let path = ["archive", "list"] }
+        struct Restore: SharedCommand { static let path = ["archive", "restore"] }
+        struct Purge: SharedCommand { static let path = ["archive", "purge"] }
+        struct Stats: SharedCommand { static let path = ["archive", "stats"] }
+    }
+
+    struct Agents: SharedCommand {
+        static let path = ["agents"]
+        static let actions: [any ParsableCommand.Type] = [List.self, Register.self]
+
+        struct List: SharedCommand { static let path = ["agents", "list"] }
+        struct Register: SharedCommand { static let path = ["agents", "register"] }
+    }
+
+    struct Pending: SharedCommand {
+        static let path = ["pending"]
+        static let actions: [any ParsableCommand.Type] = [List.self, Approve.self, Reject.self]
+
+        struct List: SharedCommand { static let path = ["pending", "list"] }
+        struct Approve: SharedCommand { static let path = ["pending", "approve"] }
+        struct Reject: SharedCommand { static let path = ["pending", "reject"] }
     }
 }

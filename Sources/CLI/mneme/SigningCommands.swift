@@ -1,5 +1,3 @@
-// `mneme signers` and `mneme verify`, and the files of Ed25519 keys, which are those of `openssl genpkey`.
-
 import ArgumentParser
 import Client
 import ClusterTools
@@ -9,9 +7,10 @@ import MnemeCrypto
 import Posix
 import TextFormats
 
+/// `mneme signers`: manages the public keys with which agents sign memories.
 struct SignersCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "signers", abstract: "Register and revoke the public keys with which agents sign.",
+        commandName: "signers", abstract: "Manage the public keys that agents sign with.",
         discussion: """
             mneme signers add planner.pem --generate --agent ai:planner
             mneme store -T "Deploy day" -c Tuesday --sign planner.pem --agent-id ai:planner
@@ -20,15 +19,15 @@ struct SignersCommand: AsyncParsableCommand {
     fileprivate static let path = "/api/v2/signers"
 
     struct Add: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Register a public key, and print it.")
+        static let configuration = CommandConfiguration(abstract: "Register a public key and print it.")
 
         @Argument(help: "PEM file of an Ed25519 key. Only its public part is sent.")
         var file: String
-        @Flag(help: "Make the file, with a new private key.")
+        @Flag(help: "Create the file with a new private key.")
         var generate = false
-        @Option(help: "Whose it is. (default: the agent of your API key)")
+        @Option(help: "The agent that owns the key. (default: the agent of your API key)")
         var agent: String?
-        @Option(help: "Tells a further key of the agent from its first.")
+        @Option(help: "Label that distinguishes this key from the agent's other keys.")
         var label: String?
         @OptionGroup var client: ClientArguments
 
@@ -39,7 +38,7 @@ struct SignersCommand: AsyncParsableCommand {
             body["label"] = label.map(JSONValue.string)
             let answer: JSONValue
             do { answer = try await client.memoryClient().document("POST", SignersCommand.path, body: body) } catch {
-                // The file stays, because a request whose answer was lost may have registered its key.
+                // Keep the file, because the key may have been registered even though the response was lost.
                 if generate { Console.error("note: \(file) was made; repeat the command without --generate") }
                 throw error
             }
@@ -49,7 +48,7 @@ struct SignersCommand: AsyncParsableCommand {
     }
 
     struct List: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Show the registered public keys.")
+        static let configuration = CommandConfiguration(abstract: "List the registered public keys.")
 
         @OptionGroup var client: ClientArguments
 
@@ -63,9 +62,9 @@ struct SignersCommand: AsyncParsableCommand {
     }
 
     struct Revoke: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Take no further signatures of a key.")
+        static let configuration = CommandConfiguration(abstract: "Stop accepting signatures made with a key.")
 
-        @Argument(help: "Its name.")
+        @Argument(help: "Name of the key.")
         var name: String
         @OptionGroup var client: ClientArguments
 
@@ -77,21 +76,22 @@ struct SignersCommand: AsyncParsableCommand {
     }
 }
 
+/// `mneme verify`: checks a memory's signature locally, without trusting the node.
 struct VerifyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "verify", abstract: "Check the signature of a memory on this machine.",
+        commandName: "verify", abstract: "Verify the signature of a memory locally.",
         discussion: """
             mneme verify 3f2a91c0 --public-key planner.pub
             mneme verify 3f2a91c0 --public-key planner.pub --file export.json
 
-            With both options no node is asked. Exit code 1 unless the signature holds.
+            With both options, no node is contacted. The exit code is 1 unless the signature is valid.
             """)
 
-    @Argument(help: "The id, or the beginning of exactly one.")
+    @Argument(help: "Id of the memory, or a unique prefix.")
     var id: String
-    @Option(help: "64 hexadecimal digits, or a file with them or a PEM key. (default: what the cluster has registered)")
+    @Option(help: "64 hexadecimal digits, or a file with those digits or a PEM key. (default: the registered key)")
     var publicKey: String?
-    @Option(help: "Take the memory from an export, or from what 'mneme get --json' has printed.")
+    @Option(help: "Read the memory from an export, or from the output of 'mneme get --json'.")
     var file: String?
     @OptionGroup var client: ClientArguments
 
@@ -110,7 +110,7 @@ struct VerifyCommand: AsyncParsableCommand {
         let result: JSONValue = [
             "id": memory["id"] ?? .null, "public_key": .string(hexadecimal(key)), "valid": .bool(isValid),
         ]
-        // The name is not part of what is signed, so it is shown only where the key was found by it.
+        // The signer's name is not signed, so it is shown only if it was used to look up the key.
         let signer = publicKey == nil ? signature.signer : hexadecimal(key)
         print(client.json ? result.text : "\(memory.cell("id")) is \(isValid ? "" : "NOT ")what \(signer) has signed")
         if !isValid { throw ExitCode(ExitStatus.failure) }
@@ -121,7 +121,7 @@ struct VerifyCommand: AsyncParsableCommand {
         let signer = try await client.memoryClient().document(
             "GET", "\(SignersCommand.path)/\(QueryString.percentEncoded(name))")
         guard signer["revoked"] == false else {
-            throw ToolError("the key '\(name)' is revoked; --public-key checks against it all the same")
+            throw ToolError("the key '\(name)' is revoked; use --public-key to verify against it anyway")
         }
         return [UInt8](hexadecimal: signer.cell("public_key"), count: Ed25519.keyBytes) ?? []
     }
@@ -135,7 +135,7 @@ struct VerifyCommand: AsyncParsableCommand {
         }
         let (text, document): (String, JSONValue)
         text = try KeyFile.text(file)
-        do { document = try JSONValue.parse(text) } catch { throw ToolError("\(file) is no JSON: \(error)") }
+        do { document = try JSONValue.parse(text) } catch { throw ToolError("\(file) is not valid JSON: \(error)") }
         let rows: [JSONValue] = document["memories"]?.arrayValue ?? [document["memory"] ?? document]
         let exact = rows.filter { $0["id"]?.stringValue == id }
         let found = exact.isEmpty ? rows.filter { $0.cell("id").hasPrefix(id) } : exact
@@ -146,14 +146,15 @@ struct VerifyCommand: AsyncParsableCommand {
     }
 }
 
+/// Reads, creates and signs with Ed25519 key files in the format of `openssl genpkey`.
 enum SigningKey {
-    /// In DER, an Ed25519 key is these bytes and then its own 32.
+    /// The DER encoding of an Ed25519 key is a fixed prefix followed by the key's 32 bytes.
     private static let privatePrefix: [UInt8] = [
         0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 4, 0x22, 4, 0x20,
     ]
     private static let publicPrefix: [UInt8] = [0x30, 0x2a, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 3, 0x21, 0]
 
-    /// Signs what the node is going to store, which is without the blanks around names.
+    /// Signs the memory as the node will store it, with whitespace trimmed from the title, namespace and tags.
     static func signature(of request: StoreRequest, file: String, _ cluster: MemoryClient) async throws -> JSONValue {
         guard let key = raw("PRIVATE KEY", privatePrefix, in: try KeyFile.text(file)) else {
             throw ToolError("\(file) holds no Ed25519 private key in PEM without a passphrase")
@@ -163,7 +164,7 @@ enum SigningKey {
         let names: [String] = all.filter { $0.cell("public_key") == own && $0["revoked"] == false }.map {
             $0.cell("name")
         }
-        // Anybody can register a public key that they have seen under a name of their own.
+        // Any agent can register another agent's public key under its own name, so choose the caller's registration.
         let agent = names.count > 1 ? try await cluster.document("GET", "/api/v2/whoami").cell("agent_id") : nil
         guard let name = names.first(where: { agent == nil || MemorySignature.agent(ofSigner: $0) == agent }) else {
             throw ToolError("the key of \(file) is revoked, or not registered for you: mneme signers add \(file)")
@@ -188,7 +189,7 @@ enum SigningKey {
 
     fileprivate static func generate(at path: String) throws {
         let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw ToolError("cannot make \(path): \(String(cString: strerror(errno)))") }
+        guard descriptor >= 0 else { throw ToolError("cannot create \(path): \(String(cString: strerror(errno)))") }
         let key: [UInt8] = (0..<Ed25519.keyBytes).map { _ in UInt8.random(in: .min ... .max) }
         let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
         let label = "PRIVATE KEY-----\n"

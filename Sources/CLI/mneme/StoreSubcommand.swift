@@ -3,102 +3,121 @@ import Client
 import ClusterTools
 import Foundation
 import JSON
-import Posix
-import TextFormats
+import LegacyCLI
 
 /// `mneme store` writes one memory and prints the outcome.
 struct StoreSubcommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "store",
-        abstract: "Store a memory, or replace the one of the same title and namespace.",
+        abstract: "Store a memory.",
         discussion: """
-            mneme store -T "Deploy day" -c "We deploy on Tuesdays" --tags ops,calendar -p 8
+            mneme store "We deploy on Tuesdays"
+            mneme store -T "Deploy day" -c "We deploy on Tuesdays" --tier long --tags ops
             git log -1 | mneme store -T "Last commit" -c - -n my-project --json
-            mneme store -T t -c c --endpoints 127.0.0.1:9077,127.0.0.1:9078,127.0.0.1:9079
+
+            Storing under an existing title in the same namespace replaces that memory. Without --title, the title is \
+            made from the text, so that different texts get different titles. A memory expires after 7 days unless it \
+            is recalled often or stored with --tier long.
             """)
 
-    @Option(name: [.customShort("T"), .long], parsing: .unconditional, help: "Title, unique in its namespace.")
-    var title: String
+    @Argument(
+        help: ArgumentHelp("The content, as an alternative to --content. Quotes are optional.", valueName: "text"))
+    var words: [String] = []
+
+    @Option(
+        name: [.customShort("T"), .long], parsing: .unconditional,
+        help: "Title, unique in its namespace. (default: made from the content)")
+    var title: String?
 
     @Option(name: .shortAndLong, parsing: .unconditional, help: "Content; - reads standard input.")
-    var content: String
+    var content: String?
 
-    @Option(name: .shortAndLong, help: "Lifetime class: short, mid or long.")
+    @Option(
+        name: .shortAndLong,
+        help: "Tier, which sets the default TTL: short (6 hours), mid (7 days) or long (no expiry).")
     var tier = "mid"
 
     @Option(name: .shortAndLong, help: "Namespace. (default: name of the git repository, else of the directory)")
     var namespace: String?
 
-    @Option(name: .long, help: "Comma list of tags.")
+    @Option(name: .long, help: "Comma-separated tags.")
     var tags: String?
 
-    @Option(name: .shortAndLong, help: "1 to 10.")
+    @Option(name: .shortAndLong, help: "Priority, 1 to 10.")
     var priority = 5
 
-    @Option(name: .long, help: "0 to 1.")
+    @Option(name: .long, help: "Confidence, 0 to 1.")
     var confidence = 1.0
 
-    @Option(name: [.customShort("S"), .long], help: "Where it comes from.")
+    @Option(name: [.customShort("S"), .long], help: "Origin of the memory: user, claude, hook, api, cli and others.")
     var source = "cli"
 
     @Option(
-        name: .long, help: "Time in the future at which it expires; without an offset, by this machine's clock.",
+        name: .long, help: "Expiry time, which must be in the future (local time unless an offset is given).",
         transform: LocalTime.begin)
     var expiresAt: String?
 
     @Option(name: .long, help: "Seconds until it expires.")
     var ttlSecs: Int?
 
-    @Option(name: .long, help: "private, team, unit, org or collective.")
+    @Option(name: .long, help: "Visibility: private, team, unit, org or collective.")
     var scope: String?
 
-    @Option(name: .long, help: "Acting agent. (env AI_MEMORY_AGENT_ID)")
+    @Option(name: .long, help: ClientArguments.agentHelp)
     var agentId: String?
 
-    @Option(name: .long, help: "Key that makes repeating this very store safe; made up unless given.")
+    @Option(name: .long, help: "Idempotency key that makes it safe to repeat this command. (default: a random key)")
     var idempotencyKey: String?
 
-    @Option(name: .long, help: ArgumentHelp("Sign it with this key; see 'mneme signers'.", valueName: "file"))
+    @Option(
+        name: .long,
+        help: ArgumentHelp("Sign the memory with this private key; see 'mneme signers'.", valueName: "file"))
     var sign: String?
 
     @OptionGroup var client: ClientArguments
 
-    private static let contentBytesMax = 1 << 20
+    func validate() throws {
+        if content == nil, words.isEmpty {
+            throw ValidationError("give the text to store, as an argument or with --content")
+        }
+        if content != nil, let word = words.first {
+            throw ValidationError(
+                "unexpected argument '\(word)' beside --content; put a value of several words in quotes")
+        }
+    }
 
     func run() async throws {
-        guard ["short", "mid", "long"].contains(tier) else {
-            throw ToolError("invalid tier: \(tier) (use short, mid, long)")
-        }
+        let tier = try MemoryInput.validTier(tier)
+        let content = try Input.content(content ?? words.joined(separator: " "))
+        let namespace = namespace ?? CallerIdentity.defaultNamespace()
+        let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
         let tagList = (tags ?? "").split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) }
         var request = StoreRequest(
-            title: title, content: content == "-" ? try Self.standardInput() : content, tier: tier,
-            namespace: namespace ?? CallerIdentity.defaultNamespace(), tags: tagList.filter { !$0.isEmpty },
+            title: title ?? "", content: content, tier: tier, namespace: namespace,
+            tags: tagList.filter { !$0.isEmpty },
             priority: priority, confidence: confidence, source: source, expiresAt: expiresAt, ttlSeconds: ttlSecs,
             scope: scope, idempotencyKey: idempotencyKey)
-        let cluster = try await client.memoryClient(agentID: try CallerIdentity.agentID(flag: agentId))
+        if title == nil { request.title = try await GeneratedTitle.make(for: content, in: namespace, cluster) }
         if let sign { request.signature = try await SigningKey.signature(of: request, file: sign, cluster) }
         switch try await cluster.store(request) {
         case .queued(let action):
             if client.json {
-                Output.json(action.document.text)
+                print(action.document.text)
             } else {
                 print("store queued for approval: pending_id=\(action.pendingID) ns=\(request.namespace ?? "")")
             }
         case .stored(let receipt):
             if client.json {
-                Output.json(await Self.document(request, receipt, cluster).text)
+                print(await Self.document(request, receipt, cluster).text)
             } else {
-                print("stored: \(receipt.id) [\(receipt.tier)] (ns=\(receipt.namespace))")
-                let count = receipt.potentialContradictions.count
-                if count > 0 {
-                    Console.error(
-                        "warning: \(count) similar memories found in same namespace (potential contradictions)")
-                }
+                MemoryOutput.stored(
+                    id: receipt.id, tier: receipt.tier, namespace: receipt.namespace,
+                    similarCount: receipt.potentialContradictions.count)
             }
         }
     }
 
-    /// The row as the node keeps it, with the submitted values in the fields a merge may have changed.
+    /// Returns the stored row, with the submitted values in the fields that a merge may have changed.
     private static func document(
         _ request: StoreRequest, _ receipt: StoreReceipt, _ cluster: MemoryClient
     ) async -> JSONObject {
@@ -106,7 +125,7 @@ struct StoreSubcommand: AsyncParsableCommand {
         do throws(ClientError) {
             if let stored = try await cluster.memory(id: receipt.id) { fields = stored.memory.fields }
         } catch {
-            // The store is acknowledged; only the stamps of the row are unknown here.
+            // The write was acknowledged; only the row's timestamps are unknown.
             Console.error(block: "warning: stored, but the row could not be read back: \(error)")
         }
         fields["id"] = .string(receipt.id)
@@ -122,22 +141,5 @@ struct StoreSubcommand: AsyncParsableCommand {
             fields["potential_contradictions"] = .array(receipt.potentialContradictions.map(JSONValue.string))
         }
         return fields
-    }
-
-    private static func standardInput() throws(ToolError) -> String {
-        let data: Data
-        do {
-            data = try FileHandle.standardInput.read(upToCount: contentBytesMax + 1) ?? Data()
-        } catch {
-            throw ToolError("cannot read standard input: \(error.localizedDescription)")
-        }
-        guard data.count <= contentBytesMax else {
-            throw ToolError("content from standard input exceeds \(contentBytesMax) bytes")
-        }
-        guard let text = String(validating: WrittenText.utf8(Array(data)), as: UTF8.self) else {
-            throw ToolError(
-                "content from standard input is not valid UTF-8: save it as UTF-8, or as UTF-16 with its mark")
-        }
-        return text
     }
 }

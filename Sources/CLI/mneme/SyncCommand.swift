@@ -8,13 +8,13 @@ import Posix
 struct SyncCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "sync",
-        abstract: "Bring the cluster and a v0.6.3 database file to the same rows.",
+        abstract: "Sync once with a v0.6.3 database file.",
         discussion: """
             mneme sync ai-memory.db --dry-run
             mneme sync ai-memory.db --direction merge --endpoints 127.0.0.1:9077,127.0.0.1:9078
 
-            merge lets the newer row win on both sides; pull and push overwrite what is there. Memories and links are taken
-            over. The file is written in one transaction, and may be in use meanwhile.
+            merge keeps the newer row on both sides, while pull and push overwrite one side. Memories and links are \
+            copied. The file is written in one transaction, and may be in use at the same time.
             """)
 
     @Argument(help: "The database file (schema 16).")
@@ -23,11 +23,11 @@ struct SyncCommand: AsyncParsableCommand {
         name: [.customShort("d"), .long],
         help: "pull: from the file into the cluster; push: from the cluster into the file; merge: both.")
     var direction = "merge"
-    @Flag(help: "Only count, by id and time of change.")
+    @Flag(help: "Only count the differences, by id and modification time.")
     var dryRun = false
-    @Flag(help: "Leave the authors of pulled rows as they are, instead of naming this agent.")
+    @Flag(help: "Keep the original authors of pulled rows instead of recording this agent.")
     var trustSource = false
-    @Option(help: "Acting agent. (env AI_MEMORY_AGENT_ID)")
+    @Option(help: ClientArguments.agentHelp)
     var agentId: String?
     @OptionGroup var client: ClientArguments
 

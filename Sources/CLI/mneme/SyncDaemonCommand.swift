@@ -5,43 +5,44 @@ import Foundation
 import Import
 import Posix
 
-/// `mneme sync-daemon` keeps a cluster in step with running nodes of v0.6.3.
+/// `mneme sync-daemon`: keeps a cluster in sync with running v0.6.3 nodes.
 ///
-/// Its flags are those of v0.6.3, so here `--api-key` is the key for the peers.
+/// Its flags are those of v0.6.3, so `--api-key` is the key for the peers.
 struct SyncDaemonCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "sync-daemon",
-        abstract: "Keep the cluster and nodes of v0.6.3 at the same memories.",
+        abstract: "Sync continuously with v0.6.3 servers.",
         discussion: """
             mneme sync-daemon --peers http://old-a:9077,http://old-b:9077 --endpoints 127.0.0.1:9077,127.0.0.1:9078
 
-            Every few seconds it reads what each peer has, then tells it what the cluster has, until Ctrl-C. The file
-            --state remembers which version of each memory went where, for each cluster and peer address: keep it, and a
-            restart sends nothing twice and brings back nothing that was deleted. Deletions themselves are not carried over.
-            Certificates of https peers are always checked, but for --insecure-skip-server-verify.
+            In each cycle it pulls from every peer and then pushes to it, until Ctrl-C. The --state file records which \
+            version of each memory was sent to each cluster and peer. Keep that file, so that a restart neither \
+            repeats work nor brings back deleted memories. Deletions are not propagated. Certificates of HTTPS peers \
+            are verified unless --insecure-skip-server-verify is given.
             """)
 
-    @Option(help: ArgumentHelp("Base addresses of the v0.6.3 nodes.", valueName: "http://a:9077,http://b:9077"))
+    @Option(
+        help: ArgumentHelp("Comma-separated base URLs of the v0.6.3 nodes.", valueName: "http://a:9077,http://b:9077"))
     var peers = ""
-    @Option(help: "Seconds between two cycles, at least 1.")
+    @Option(help: "Seconds between sync cycles, at least 1.")
     var interval = 2
-    @Option(help: "Rows asked for and sent at once, at least 1.")
+    @Option(help: "Rows per request, at least 1.")
     var batchSize = 500
-    @Option(help: "Sent to the peers as X-API-Key; that of the cluster is MNEME_API_KEY.")
+    @Option(help: "Key sent to the peers as X-API-Key. The cluster's key is read from MNEME_API_KEY.")
     var apiKey: String?
-    @Option(help: ArgumentHelp("PEM file of the certificate shown to https peers.", valueName: "file"))
+    @Option(help: ArgumentHelp("Client certificate (PEM) presented to HTTPS peers.", valueName: "file"))
     var clientCert: String?
-    @Option(help: ArgumentHelp("PEM file of its key.", valueName: "file"))
+    @Option(help: ArgumentHelp("Private key (PEM) for --client-cert.", valueName: "file"))
     var clientKey: String?
-    @Option(help: ArgumentHelp("PEM file of an authority that https peers are trusted by.", valueName: "file"))
+    @Option(help: ArgumentHelp("CA certificate (PEM) used to verify HTTPS peers.", valueName: "file"))
     var caCert: String?
-    @Flag(help: "Speak to https peers whatever certificate they show; only with --client-cert and --client-key.")
+    @Flag(help: "Do not verify the certificates of HTTPS peers; requires --client-cert and --client-key.")
     var insecureSkipServerVerify = false
-    @Option(help: ArgumentHelp("Where progress is kept.", valueName: "file"))
+    @Option(help: ArgumentHelp("File that records sync progress.", valueName: "file"))
     var state = "mneme-sync.state"
-    @Option(help: "Comma list of the cluster's nodes, host:port. (env MNEME_ENDPOINTS)")
+    @Option(help: "Comma-separated nodes of the cluster, as host:port. (env MNEME_ENDPOINTS)")
     var endpoints: String?
-    @Option(help: "Name of this daemon for both sides; mneme-sync unless given. (env AI_MEMORY_AGENT_ID)")
+    @Option(help: "Agent id of this daemon on both sides; mneme-sync by default. (env AI_MEMORY_AGENT_ID)")
     var agentId: String?
 
     func validate() throws {

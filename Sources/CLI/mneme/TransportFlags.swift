@@ -1,23 +1,27 @@
 import ArgumentParser
 import Server
 
-/// The flags of `mneme serve` that say who may connect, and how.
+/// The TLS and browser flags of `mneme serve`.
 struct TransportFlags: ParsableArguments {
-    @Option(help: ArgumentHelp("Speak TLS to nodes and clients with ca.crt, tls.crt and tls.key.", valueName: "dir"))
+    @Option(
+        help: ArgumentHelp(
+            "Use TLS for nodes and clients, with ca.crt, tls.crt and tls.key from this directory.", valueName: "dir"))
     var certs: String?
-    @Option(help: "While a cluster takes on TLS: who may still come without.")
+    @Option(help: "Callers that may still connect without TLS while the cluster migrates to it.")
     var allowPlain: ListenerSecurity.PlainCallers?
-    @Flag(help: "With --certs: let in only clients with a certificate of that authority.")
+    @Flag(help: "With --certs: require a client certificate issued by the cluster's CA.")
     var requireClientCert = false
-    @Option(help: "Speak TLS to clients: PEM file with this node's certificate and what leads to its authority.")
+    @Option(help: "Use TLS for clients, with this certificate chain (PEM).")
     var tlsCert: String?
-    @Option(help: "PEM file with the certificate's private key, without a passphrase.")
+    @Option(help: "Private key (PEM, without a passphrase) for --tls-cert.")
     var tlsKey: String?
-    @Option(help: "Let in only clients whose certificate's SHA-256 is in this file, one a line.")
+    @Option(help: "File with the SHA-256 fingerprints of allowed client certificates, one per line.")
     var mtlsAllowlist: String?
-    @Option(help: ArgumentHelp("A name that browsers may use as Host or Origin; once per name.", valueName: "name"))
+    @Option(help: ArgumentHelp("Name that browsers may send as Host or Origin; repeatable.", valueName: "name"))
     var allowHost: [String] = []
-    @Option(help: ArgumentHelp("HOST:PORT=HOST:PORT: dial the second for the first.", visibility: .hidden))
+    @Option(
+        help: ArgumentHelp(
+            "HOST:PORT=HOST:PORT: connect to the second address instead of the first.", visibility: .hidden))
     var dialVia: [String] = []
 
     func fill(_ flags: inout ServeFlags) {

@@ -1,6 +1,6 @@
 # Whole databases: moving memories between them, backups, and what scripts do to the file.
 
-# many COUNT: an export of so many memories.
+# many COUNT: prints an export with COUNT memories.
 many() {
     jq -n "{memories: [range($1) | {id: \"m\(.)\", tier: \"long\", namespace: \"many\", title: \"t\(.)\", content: \"c\", tags: [],
         priority: 5, confidence: 1, source: \"cli\", access_count: 0, created_at: \"2024-01-01T00:00:00Z\",
@@ -13,7 +13,7 @@ test_export_import() {
     jq -e 'keys == ["count", "exported_at", "links", "memories"] and [.memories[].title] == ["a", "b"]' all.json
     export AI_MEMORY_DB=other.db
     jq 'del(.memories[1].tier)' all.json | ends 1 'missing field `tier`' ai-memory import
-    ends 1 'no JSON' ai-memory import
+    ends 1 'not valid JSON' ai-memory import
     is 'imported: 2 (restamped agent_id on 1)' ai-memory --agent-id bob import < all.json
     holds '.memories[0].metadata == {agent_id: "bob", imported_from_agent_id: "ada"}' list --until "$(jq -r '.memories[0].created_at' all.json)"
     holds '.links_count == 1' stats
@@ -106,7 +106,7 @@ test_file_of_v063() {
     ai-memory sync 'old one.db'
     is 1 eval 'ai-memory --json search edited 2>&1 | jq .count'
 
-    # What `mneme mcp --db` has imported lives on in the person's own node.
+    # Memories imported by `mneme mcp --db` stay in the personal node.
     mneme mcp --db untouched.db
     mneme store -T agent -c wrote --endpoints "unix:$HOME/.local/share/mneme/node.sock"
     holds '.total == 2' --db untouched.db stats
@@ -181,7 +181,7 @@ test_ctrl_c() {
     many 1500 | ai-memory --db maker.db import
     ai-memory --db maker.db backup
     put mine 1
-    # On a fast machine the work may be over before the signal comes.
+    # On a fast machine the work may finish before the signal arrives.
     interrupt() {
         interruptible ai-memory "${@:2}" &
         soon eval "test -S $1 || ! kill -0 $!"

@@ -1,4 +1,4 @@
-"""Stands in for Ollama's /api/chat with fixed answers, and prints its port. Only notes about lunch contradict."""
+"""A mock of Ollama's /api/chat with fixed responses. It prints its port. Only notes about lunch contradict."""
 import http.server
 import json
 

@@ -40,7 +40,7 @@ test_settings() {
     holds '.archived_total == 2' archive stats
     is $'set.db\nset.db.mneme' ls
 
-    # The settings of a server count, and not those of its caller.
+    # The server's settings apply, not the caller's.
     serve set.db
     for word in three four; do put $word $word; done
     AI_MEMORY_NO_CONFIG=1 is 'forgot 1 memories' ai-memory --db set.db forget -p three
@@ -100,7 +100,7 @@ test_as_mneme() {
     is "updated: $id [New]" env -u MNEME_ENDPOINTS mneme --endpoints "$url" update "$id" -T New
     has '"format_version": 2' mneme export
     has '^  auto-consolidate ' mneme --help
-    has '^Usage: mneme pending approve' mneme pending approve --help
+    has '^USAGE: mneme pending approve' mneme pending approve --help
     ends 2 'unexpected argument' mneme stats --db x
     AI_MEMORY_DB=elsewhere.db holds '.total == 1' stats
     has 'not running' ai-memory personal status
@@ -109,7 +109,7 @@ test_as_mneme() {
     has $'\e\\[93mmid\e\\[0m' on_terminal 'ai-memory recall New'
 }
 
-# escaped COMMAND…: it prints something escaped, no control character, and no line that begins with the forged row.
+# escaped COMMAND…: the output has an escape sequence, no control character and no line that starts with the forged row.
 escaped() {
     "$@" > "$HOME/out" 2>&1 || true
     grep -qF '\u' "$HOME/out" && ! LC_ALL=C grep -qP '[\x00-\x1f\x7f]|\xc2[\x80-\x9f]|\xe2\x80[\xa8-\xae]|^FORGED' "$HOME/out" && return

@@ -1,14 +1,13 @@
 import Foundation
 import Posix
 
-/// Derives the acting agent and the default namespace when the user names none.
-///
-/// The host name must not appear if the user asked to hide it.
+/// Chooses the acting agent and the default namespace when the user specifies none.
 public enum CallerIdentity {
     private static let idBytesMax = 128
 
-    /// The flag, else `AI_MEMORY_AGENT_ID`, else one made from host and process; empty values count as absent.
-    /// - Throws: when the value has characters that an agent id must not have.
+    /// Returns the flag's value, else `AI_MEMORY_AGENT_ID`, else an id made from the host name and process id. Empty
+    /// values count as absent, and `AI_MEMORY_ANONYMIZE` omits the host name.
+    /// - Throws: if the value contains characters that are invalid in an agent id.
     public static func agentID(flag: String?) throws(ToolError) -> String {
         let environment = ProcessInfo.processInfo.environment
         for candidate in [flag, environment["AI_MEMORY_AGENT_ID"]] {
@@ -23,6 +22,7 @@ public enum CallerIdentity {
         return anonymize || !isValid("host:\(host):\(suffix)") ? "anonymous:\(suffix)" : "host:\(host):\(suffix)"
     }
 
+    /// Throws if `id` is not a valid agent id.
     public static func validate(_ id: String) throws(ToolError) {
         guard isValid(id) else {
             throw ToolError(
@@ -42,7 +42,7 @@ public enum CallerIdentity {
             }
     }
 
-    /// The repository's name, else the directory's, else `global`.
+    /// Returns the name of the git repository, else the name of the working directory, else `global`.
     public static func defaultNamespace() -> String {
         if let output = CommandCapture.output(of: "git", ["remote", "get-url", "origin"], bytesMax: 4096) {
             let url = String(decoding: output, as: UTF8.self).trimmingCharacters(in: .whitespacesAndNewlines)
@@ -54,7 +54,7 @@ public enum CallerIdentity {
             if !["", ".", ".."].contains(name) { return name }
         }
         let directory = FileManager.default.currentDirectoryPath.split(separator: "/").last.map(String.init)
-        // A namespace has no blanks.
+        // A namespace cannot contain whitespace.
         return directory?.split(whereSeparator: \.isWhitespace).joined(separator: "-") ?? "global"
     }
 }

@@ -1,16 +1,14 @@
 import Client
 import JSON
 
-/// A memory as indented JSON with its fields in their traditional order, as `get` prints it.
-///
-/// This form is for people. Output for programs uses the compact form.
+/// Formats a memory as indented JSON with its fields in the order of v0.6.3, as `get` prints it.
 public enum FieldOrderJSON {
     package static let order = [
         "id", "tier", "namespace", "title", "content", "tags", "priority", "confidence", "source", "access_count",
         "created_at", "updated_at", "last_accessed_at", "expires_at", "metadata",
     ]
 
-    /// Fields that this list does not know follow in bytewise order.
+    /// Formats `memory`. Unknown fields follow the known ones in bytewise order.
     public static func text(_ memory: MemoryRecord) -> String {
         let others = memory.fields.members.map(\.key).filter { !order.contains($0) }
         let lines = (order + others).compactMap { key -> String? in

@@ -1,10 +1,9 @@
 import Client
 import JSON
 
-/// Members and changes of membership as people read them.
-///
-/// A change that is still under way must not be described as done.
+/// Formats cluster members and membership changes for the terminal.
 public enum MembershipText {
+    /// Formats the output of `mneme cluster members`.
     public static func table(_ cluster: ClusterMembers) -> String {
         var table = TextTable([
             ("NODE", .right), ("ADDRESS", .left), ("ROLE", .left), ("PRIORITY", .right), ("MATCH", .right),
@@ -31,7 +30,8 @@ public enum MembershipText {
         return text
     }
 
-    /// - Parameter what: the change, as in "node 4 is added".
+    /// Describes the result of a membership change, distinguishing a finished change from one in progress.
+    /// - Parameter what: the change, such as "node 4 is added".
     public static func outcome(_ answer: MembershipAnswer, _ what: String) -> String {
         let voters = answer.cluster.members.filter { $0.role == "voter" }.map { "\($0.id)" }.joined(separator: " ")
         guard answer.isFinished else {

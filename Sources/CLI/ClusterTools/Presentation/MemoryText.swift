@@ -1,20 +1,26 @@
 import Client
+import Foundation
 import JSON
+import Posix
 import TextFormats
 
-/// Memories as lines of text, in the shapes that existing scripts read.
-///
-/// The formats are those of v0.6.3. Only recall uses colour, and only on a terminal.
+/// Formats memories as the text lines of v0.6.3, which existing scripts parse. Only recall uses colour, and only on a
+/// terminal.
 public struct MemoryText: Sendable {
     private static let recallContentCharactersMax = 200
 
-    /// Seconds since 1970, for ages.
+    /// The current time in seconds since 1970, used to compute ages.
     public let now: Int64
     public let usesColor: Bool
 
     public init(now: Int64, usesColor: Bool) {
         self.now = now
         self.usesColor = usesColor
+    }
+
+    /// A formatter for the current time, which uses colour if standard output is a terminal.
+    public static var current: MemoryText {
+        MemoryText(now: Int64(Date().timeIntervalSince1970), usesColor: SystemText.isTerminal(STDOUT_FILENO))
     }
 
     /// One line of `list` and `search`.
@@ -33,7 +39,8 @@ public struct MemoryText: Sendable {
         }
         let score = Console.fixed(memory.score ?? 0, decimals: 2)
         let content = memory.snippet ?? String(memory.content.prefix(MemoryText.recallContentCharactersMax))
-        // Scripts get the lines of the content. They are indented, so that none can pass for another hit.
+        // Without a terminal, line breaks are preserved. Lines are indented so that none can be mistaken for another
+        // hit.
         let lines = content.escapedBlock.split(separator: "\n", omittingEmptySubsequences: false)
         let excerpt = usesColor ? content.escapedLine : lines.joined(separator: "\n  ")
         return "[\(tier)/\(color(MemoryText.shortID(memory.id), code: 2))] \(color(memory.title, code: 1)) "
@@ -42,6 +49,7 @@ public struct MemoryText: Sendable {
 
     package static let tierColors = ["short": 91, "mid": 93, "long": 92]
 
+    /// Draws a priority as a bar of ten cells.
     package func bar(_ priority: Int) -> String {
         let filled = min(10, max(1, priority))
         let cells = String(repeating: "█", count: filled) + String(repeating: "░", count: 10 - filled)
@@ -54,6 +62,7 @@ public struct MemoryText: Sendable {
         return "\u{1b}[\(code)m\(text.escapedLine)\u{1b}[0m"
     }
 
+    /// Formats the time since `timestamp`, such as `5m ago`.
     package func age(_ timestamp: String) -> String {
         guard let then = Timestamp.instant(timestamp)?.seconds else { return timestamp.escapedLine }
         let seconds = max(0, now - then)
@@ -64,7 +73,7 @@ public struct MemoryText: Sendable {
         return days < 30 ? "\(days)d ago" : "\(days / 30)mo ago"
     }
 
-    /// The first 8 bytes of an id, never half a character.
+    /// Returns the first 8 bytes of an id, cut at a character boundary.
     public static func shortID(_ id: String) -> String {
         var text = ""
         for character in id {

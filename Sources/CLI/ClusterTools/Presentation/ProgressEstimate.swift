@@ -1,20 +1,20 @@
 import Client
 
-/// How far one stage of long work is, how fast it goes and how long it will take, as one line of text.
+/// Formats the progress, rate and remaining time of one stage of a long operation as a line of text.
 ///
-/// It reads no clock and writes nowhere; `ProgressLine` does both.
+/// It neither reads the clock nor prints; `ProgressLine` does both.
 public struct ProgressEstimate: Sendable {
     public enum Unit: Sendable { case bytes, rows }
 
-    /// The rate is that of the last seconds, so that a stall shows and a slow start is forgotten.
+    /// The rate is averaged over this window, so that a stall is visible and a slow start does not distort it.
     private static let window = Duration.seconds(10)
-    /// Before this much was seen, a rate would be noise.
+    /// No rate is shown until the samples span this long, because it would be too noisy.
     private static let spanMillisecondsMin: Int64 = 500
     private static let barCells = 20
 
     public let label: String
     public var unit = Unit.bytes
-    /// nil: the stage cannot tell how far it is, and shows only for how long it has run.
+    /// The work done so far. If nil, progress is unknown and only the elapsed time is shown.
     public var amount: (done: Int, total: Int)?
     private let start: ContinuousClock.Instant
     private var samples: [(at: ContinuousClock.Instant, done: Int)] = []
@@ -24,7 +24,7 @@ public struct ProgressEstimate: Sendable {
         self.start = start
     }
 
-    /// Notes how far the work is at `now`, and gives the line. What does not fit is left out, the bar first.
+    /// Records the progress at `now` and returns the line. Parts that do not fit are dropped, starting with the bar.
     public mutating func line(at now: ContinuousClock.Instant, columns: Int) -> String {
         guard let (done, total) = amount, total > 0, done < total else {
             return String("\(label)  \(Self.text(seconds: Int((now - start).components.seconds)))".prefix(columns))
@@ -48,9 +48,9 @@ public struct ProgressEstimate: Sendable {
         return lines.first { $0.count <= columns } ?? String(percent.prefix(columns))
     }
 
-    /// Units a second.
+    /// Returns the rate in units per second.
     private mutating func rate(_ done: Int, at now: ContinuousClock.Instant) -> Double? {
-        // The work has begun anew.
+        // The work has restarted.
         if let last = samples.last, last.done > done { samples = [] }
         samples.append((now, done))
         while samples.count > 2, now - samples[1].at >= Self.window { samples.removeFirst() }
@@ -61,7 +61,7 @@ public struct ProgressEstimate: Sendable {
 
     private func text(_ count: Int) -> String { unit == .bytes ? Self.text(bytes: count) : "\(count)" }
 
-    /// As in `980 B`, `4.2 MiB` or `310 GiB`.
+    /// Formats a size, such as `980 B`, `4.2 MiB` or `310 GiB`.
     public static func text(bytes: Int) -> String {
         var value = Double(bytes)
         var units = ["B", "KiB", "MiB", "GiB", "TiB"][...]
@@ -70,7 +70,7 @@ public struct ProgressEstimate: Sendable {
         return "\(Console.fixed(value, decimals: decimals)) \(units[units.startIndex])"
     }
 
-    /// As in `45 s`, `3 min 20 s` or `2 h 5 min`.
+    /// Formats a duration, such as `45 s`, `3 min 20 s` or `2 h 5 min`.
     public static func text(seconds: Int) -> String {
         if seconds < 60 { return "\(seconds) s" }
         if seconds < 3_600 { return "\(seconds / 60) min \(seconds % 60) s" }

@@ -1,11 +1,11 @@
 import Foundation
 import JSON
-/// The line on standard error that shows long work going on. Unless that is a terminal, nothing is written.
-///
-/// A timer draws it, so reporting costs the work only a lock, and the line moves on while the work blocks.
 import Posix
 import Synchronization
 
+/// A progress indicator on standard error. It prints nothing unless standard error is a terminal.
+///
+/// A timer redraws it, so reporting progress only costs a lock, and the line keeps updating while the work blocks.
 public final class ProgressLine: Sendable {
     private struct State {
         var estimate: ProgressEstimate?
@@ -13,19 +13,19 @@ public final class ProgressLine: Sendable {
         var isFinished = false
     }
 
-    /// Work that ends within one of these shows nothing.
+    /// The redraw interval. Work that finishes sooner shows no progress.
     private static let interval = DispatchTimeInterval.milliseconds(200)
     private static let erase = "\r\u{1b}[K"
 
     private let state = Mutex(State())
 
-    /// - Parameter isWanted: false keeps it quiet on a terminal too.
+    /// - Parameter isWanted: false disables the indicator even on a terminal.
     public init(isWanted: Bool = true) {
         let isDumb = ProcessInfo.processInfo.environment["TERM"] == "dumb"
         if isWanted, !isDumb, SystemText.isTerminal(STDERR_FILENO) { drawLater() }
     }
 
-    /// Says how far the stage `label` is. Another label begins a new stage, with a rate of its own.
+    /// Reports the progress of the stage `label`. A new label starts a new stage with its own rate.
     public func show(_ label: String, done: Int, of total: Int, _ unit: ProgressEstimate.Unit = .bytes) {
         state.withLock { state in
             if state.estimate?.label != label { state.estimate = ProgressEstimate(label, at: .now) }
@@ -34,10 +34,10 @@ public final class ProgressLine: Sendable {
         }
     }
 
-    /// Begins a stage that cannot tell how far it is.
+    /// Starts a stage whose progress is unknown.
     public func show(_ label: String) { show(label, done: 0, of: 0) }
 
-    /// Prints a line that stays, on standard error, whether or not that is a terminal.
+    /// Prints a permanent line to standard error, whether or not that is a terminal.
     public func note(_ text: String) {
         state.withLock { state in
             Self.clear(&state)
@@ -45,7 +45,7 @@ public final class ProgressLine: Sendable {
         }
     }
 
-    /// Takes the line away for good. Call it before anything else is printed.
+    /// Removes the indicator permanently. Invocation this before printing anything else.
     public func finish() {
         state.withLock { state in
             Self.clear(&state)
@@ -61,7 +61,7 @@ public final class ProgressLine: Sendable {
         state.withLock { state in
             guard !state.isFinished else { return }
             drawLater()
-            // A job in the background would write into what the person types.
+            // A background job must not overwrite what the user is typing.
             let foreground = tcgetpgrp(STDERR_FILENO)
             guard foreground <= 0 || foreground == getpgrp(),
                 let line = state.estimate?.line(at: .now, columns: Self.columns - 1)
@@ -76,7 +76,7 @@ public final class ProgressLine: Sendable {
         state.isShown = false
     }
 
-    /// A terminal that is gone is no reason to give up the work.
+    /// Ignores write errors, because a closed terminal should not abort the work.
     private static func write(_ text: String) { _ = Descriptor.write(Array(text.utf8), to: STDERR_FILENO) }
 
     private static var columns: Int {

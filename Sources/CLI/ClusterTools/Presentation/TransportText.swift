@@ -1,9 +1,9 @@
 import Client
 import JSON
 
-/// The part of `cluster status` that shows TLS: what each node demands, and who still comes without.
+/// The TLS section of `cluster status`: each node's TLS mode, and the callers that still connect without TLS.
 enum TransportText {
-    /// It is empty while no node has a certificate.
+    /// Returns an empty string if no node has a certificate.
     static func section(_ reports: [NodeReport]) -> String {
         guard reports.contains(where: { $0.document["tls"]?["nodes"] != nil }) else { return "" }
         var table = TextTable(["TLS OF", "NODES", "CLIENTS", "DAYS LEFT", "STILL WITHOUT"].map { ($0, .left) })

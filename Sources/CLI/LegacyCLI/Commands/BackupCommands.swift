@@ -1,7 +1,4 @@
 import APICodec
-/// Snapshots of a database as files beside their manifests, and the way back from one.
-///
-/// A snapshot gets its name last, so one that has a name is whole and has its manifest.
 import Client
 import ClusterTools
 import Foundation
@@ -9,6 +6,9 @@ import JSON
 import MCP
 import Posix
 
+/// The `backup` and `restore` commands of `ai-memory`, which use snapshot files with manifests.
+///
+/// A snapshot is renamed into place last, so a visible snapshot is always complete and has a manifest.
 enum BackupCommands {
     private static let prefix = "ai-memory-"
     private static let manifestOrder = ["snapshot", "sha256", "bytes", "source_db", "version", "created_at"]
@@ -16,14 +16,15 @@ enum BackupCommands {
     static let backup = Subcommand(
         "backup", "Write a snapshot of the database, with a manifest",
         [
-            .option("to", nil, .path, or: "./backups", help: "Directory of the snapshots"),
-            .option("keep", nil, .unsigned, or: "48", help: "Remove all snapshots but so many newest; 0 keeps all"),
+            .option("to", nil, .path, or: "./backups", help: "Directory for the snapshots"),
+            .option("keep", nil, .unsigned, or: "48", help: "Number of snapshots to keep; 0 keeps all"),
         ]
     ) { call in
         let store = try await call.store()
         let directory = call.text("to")
         try Files.makeDirectories(directory)
-        // Backups into one directory take turns, so a draft that is found there was left by one that was interrupted.
+        // The lock serializes backups into one directory, so an existing temporary file was left by an interrupted
+        // backup.
         let lock = try Files.opened(directory, O_RDONLY)
         defer { close(lock) }
         while flock(lock, LOCK_EX | LOCK_NB) != 0, errno == EWOULDBLOCK { try await Task.sleep(for: .milliseconds(20)) }
@@ -41,7 +42,7 @@ enum BackupCommands {
         let manifest: JSONValue = [
             "snapshot": .string(name), "sha256": .string(try Files.digest(of: [draft])),
             "bytes": .count(Files.status(draft)?.st_size ?? 0), "source_db": .string(source),
-            "version": .string(Program.formerVersion), "created_at": .string(createdAt),
+            "version": .string(Program.legacyVersion), "created_at": .string(createdAt),
         ]
         try Files.write(manifest.pretty(inOrder: manifestOrder) + "\n", to: manifestPath(of: path))
         try Files.move(draft, to: path)
@@ -53,7 +54,8 @@ enum BackupCommands {
         call.print(lines: call.wantsJSON ? [manifest.text(inOrder: manifestOrder)] : lines)
     }
 
-    /// Only what is named by a time goes: `ai-memory-work.db` is somebody's database.
+    /// Deletes old snapshots. Only timestamped names are deleted, because `ai-memory-work.db` could be a user's
+    /// database.
     private static func rotate(_ directory: String, keeping newest: String, and others: Int) throws(ToolError) {
         let older = try snapshots(in: directory).filter { $0 != newest && isNamedByTime($0) }
         for name in older.dropFirst(others) {
@@ -66,7 +68,7 @@ enum BackupCommands {
         String(name.dropFirst(prefix.count).map { $0.isNumber ? "0" : $0 }) == "0000-00-00T000000Z.db"
     }
 
-    /// The newest first, by the time of the last change, and by name where copying has made those equal.
+    /// Lists snapshots, newest first: by modification time, then by name because copying can make the times equal.
     private static func snapshots(in directory: String) throws(ToolError) -> [String] {
         try Files.names(in: directory).filter { $0.hasPrefix(prefix) && $0.hasSuffix(".db") }
             .map { (Files.status(joined(directory, $0))?.st_mtim.tv_sec ?? 0, $0) }.sorted { $0 > $1 }.map(\.1)
@@ -81,16 +83,19 @@ enum BackupCommands {
     }
 
     static let restore = Subcommand(
-        "restore", "Replace the database by a snapshot; the former is kept under another name",
+        "restore", "Replace the database with a snapshot, keeping the old data under another name",
         [
-            .option("from", nil, .path, help: "A snapshot, or a directory for its newest").required,
-            .flag("skip-verify", help: "Do not compare the snapshot with its manifest"),
+            .option("from", nil, .path, help: "A snapshot, or a directory whose newest snapshot is used").required,
+            .flag("skip-verify", help: "Do not verify the snapshot against its manifest"),
         ]
     ) { call in
         guard call.usesDatabase else {
             throw ToolError(
-                "restore replaces a database on this machine, but endpoints are named; `mneme import FILE` brings a "
-                    + "snapshot into a cluster")
+                """
+                restore replaces a local database, but endpoints are set; use `mneme import FILE` to load a snapshot \
+                into a cluster
+                """
+            )
         }
         var snapshot = call.text("from")
         if Files.isDirectory(snapshot) {
@@ -103,7 +108,7 @@ enum BackupCommands {
         guard Files.exists(snapshot) else { throw ToolError("snapshot \(snapshot) does not exist") }
         if !call.flag("skip-verify") { try verify(snapshot) }
         let previous = try await call.database().restore(from: snapshot, ClientOptions(apiKey: nil))
-        call.answer(
+        call.report(
             ["from": .string(snapshot), "status": "restored", "to": .string(call.databasePath)],
             lines: (previous.map { ["Previous DB moved to \($0)"] } ?? []) + [
                 "Restored \(snapshot) → \(call.databasePath)"
@@ -118,18 +123,18 @@ enum BackupCommands {
         let bytes = try Input.bytes(of: path)
         let expected: String
         do { expected = try JSONValue.parse(bytes).string("sha256") } catch {
-            throw ToolError("manifest \(path) is no JSON: \(error); pass --skip-verify to restore without it")
+            throw ToolError("manifest \(path) is not valid JSON: \(error); pass --skip-verify to restore without it")
         }
         let found = try Files.digest(of: [snapshot])
         guard found == expected else {
             throw ToolError(
-                "sha256 mismatch: the manifest says \(expected), \(snapshot) has \(found); take an older snapshot")
+                "sha256 mismatch: the manifest says \(expected), \(snapshot) has \(found); use an older snapshot")
         }
     }
 }
 
 extension JSONValue {
-    /// Indented JSON with these members, in this order.
+    /// Returns indented JSON with only these fields, in this order.
     func pretty(inOrder keys: [String]) -> String {
         let members = keys.compactMap { key in
             self[key].map { "  \"\(key)\": " + $0.pretty.replacing("\n", with: "\n  ") }

@@ -1,7 +1,4 @@
 import APICodec
-/// Times the seven operations that v0.6.3 has budgets for, on a node of its own that is removed afterwards.
-///
-/// The times are those that a client sees: they include the socket, and for a write the sync of the log.
 import Client
 import ClusterTools
 import Foundation
@@ -10,25 +7,28 @@ import MCP
 import PersonalNode
 import Posix
 
+/// The `bench` command: times the seven operations for which v0.6.3 has latency budgets, on a temporary node.
+///
+/// Latencies are measured at the client, so they include the socket and, for writes, the sync of the log.
 enum BenchCommand {
-    static let row = Subcommand(
-        "bench", "Time the main operations on a scratch store, and fail if one is over its budget",
+    static let command = Subcommand(
+        "bench", "Check operation latencies against their budgets",
         [
-            .option("iterations", nil, .unsigned, or: "200", help: "Timed calls of each operation"),
-            .option("warmup", nil, .unsigned, or: "20", help: "Calls before those"),
-            .option("baseline", nil, .path, help: "An earlier output of --json to compare with"),
-            .option("regression-threshold", nil, .number, or: "10.0", help: "Percent by which p95 may have grown"),
+            .option("iterations", nil, .unsigned, or: "200", help: "Number of timed calls per operation"),
+            .option("warmup", nil, .unsigned, or: "20", help: "Number of untimed warm-up calls"),
+            .option("baseline", nil, .path, help: "Output of an earlier --json run to compare with"),
+            .option("regression-threshold", nil, .number, or: "10.0", help: "Allowed increase of p95, in percent"),
             .option("history", nil, .path, help: "Append the results to this file as a line of JSON"),
         ]
     ) { call in
         let (iterations, warmup) = (call.count("iterations").clamped(1...100_000), min(call.count("warmup"), 10_000))
         let (earlier, threshold) = (try call["baseline"].map(baseline), try call.number("regression-threshold") ?? 0)
         let results = try await Scratch.run { directory in
-            let node = call.surroundings.personal.sibling(in: PersonalDirectory(path: directory))
+            let node = call.host.personal.sibling(in: PersonalDirectory(path: directory))
             try NodeSettings.scratch.write(into: node.directory)
-            let store = try await StoreLink(starting: node, options: ClientOptions(agentID: "bench", apiKey: nil))
+            let store = try await StoreClient(starting: node, options: ClientOptions(agentID: "bench", apiKey: nil))
             let results = try await Workload(store: store).results(iterations: iterations, warmup: warmup)
-            try await node.stop(until: .now + StoreLink.startTime)
+            try await node.stop(until: .now + StoreClient.startTimeout)
             return results
         }
         let compared = earlier.map { regressions(results, from: $0, percentMax: threshold.clamped(0...1_000)) }
@@ -51,7 +51,7 @@ enum BenchCommand {
 
     private static func baseline(_ path: String) throws -> [JSONValue] {
         let bytes = try Input.bytes(of: path)
-        // Whatever is wrong with the file, the advice is the same.
+        // Invalid JSON and missing results need the same advice.
         guard let results = (try? JSONValue.parse(bytes))?["results"]?.arrayValue else {
             throw ToolError(
                 "baseline \(path) has no results; make one with: ai-memory bench --json > \(Files.quoted(path))")
@@ -103,7 +103,7 @@ private struct Workload {
     )
     private static let sources = 50
 
-    let store: StoreLink
+    let store: StoreClient
 
     func results(iterations: Int, warmup: Int) async throws -> [JSONValue] {
         try await fill()
@@ -175,24 +175,24 @@ private struct Workload {
         ]
     }
 
-    /// Stars of four links and chains of five.
+    /// Loads a test graph of stars with four links and chains with five.
     private func fill() async throws {
         var memories = [JSONValue]()
         var links = [JSONValue]()
-        var now = JSONValue.string(Now.text)
+        let now = JSONValue.string(Now.text)
         for source in 0..<Self.sources {
             for (kind, count) in [("star", 4), ("chain", 5)] {
-                for place in 0...count {
-                    let id = "\(kind)-\(source)-\(place)"
+                for index in 0...count {
+                    let id = "\(kind)-\(source)-\(index)"
                     memories.append(
                         Self.note(id, source).adding("id", .string(id)).adding("created_at", now).adding(
                             "updated_at", now))
-                    guard place > 0 else { continue }
-                    let from = "\(kind)-\(source)-\(kind == "star" ? 0 : place - 1)"
+                    guard index > 0 else { continue }
+                    let from = "\(kind)-\(source)-\(kind == "star" ? 0 : index - 1)"
                     links.append(["relation": "related_to", "source_id": .string(from), "target_id": .string(id)])
                 }
             }
         }
-        _ = try await store.take(["links": .array(links), "memories": .array(memories)])
+        _ = try await store.importRows(["links": .array(links), "memories": .array(memories)])
     }
 }

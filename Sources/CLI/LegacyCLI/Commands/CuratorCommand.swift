@@ -1,24 +1,26 @@
 import APICodec
-/// The command that has a language model tidy the store, once or again and again, and that undoes what it did.
 import ClusterTools
 import JSON
 import MCP
 import MCPRelay
 import Posix
 
+/// The `curator` command: runs the curator once or periodically, or rolls back its changes.
 enum CuratorCommand {
-    static let row = Subcommand(
-        "curator", "Have a language model tag, compare and merge memories; or undo that",
+    static let command = Subcommand(
+        "curator", "Tag and merge memories with a language model",
         [
-            .flag("once", help: "Run one cycle, and print its report").excluding("daemon"),
+            .flag("once", help: "Run one cycle and print its report").excluding("daemon"),
             .flag("daemon", help: "Run cycles until Ctrl-C"),
-            .option("interval-secs", nil, .unsigned, or: "3600", help: "Between two cycles, 60 to 86400"),
-            .option("max-ops", nil, .unsigned, or: "100", help: "Memories that the model is asked about in a cycle"),
-            .dryRun, .option("include-namespace", help: "Only this namespace; once per namespace").repeatable,
-            .option("exclude-namespace", help: "Not this namespace; once per namespace").repeatable,
-            .option("tier", help: "smart or autonomous, without which no model is asked; by default as in config.toml"),
+            .option("interval-secs", nil, .unsigned, or: "3600", help: "Seconds between cycles, 60 to 86400"),
+            .option(
+                "max-ops", nil, .unsigned, or: "100", help: "Maximum number of memories sent to the model per cycle"),
+            .dryRun, .option("include-namespace", help: "Only this namespace; repeatable").repeatable,
+            .option("exclude-namespace", help: "Skip this namespace; repeatable").repeatable,
+            .option(
+                "tier", help: "Feature tier; the model is used only with smart or autonomous. Defaults to config.toml"),
             .option("rollback", help: "Undo the entry of _curator/rollback with this id").excluding("once", "daemon"),
-            .option("rollback-last", nil, .unsigned, help: "Undo so many of the newest entries"),
+            .option("rollback-last", nil, .unsigned, help: "Undo this many of the newest entries"),
         ]
     ) { call in
         guard ["once", "daemon", "rollback", "rollback-last"].contains(where: call.flag) else {
@@ -45,7 +47,7 @@ enum CuratorCommand {
             while true {
                 do { Console.error("curator: " + (try await curator.cycle().line)) } catch {
                     if !Task.isCancelled {
-                        Console.error(block: "curator: the cycle failed, and is tried again: \(error)")
+                        Console.error(block: "curator: the cycle failed and will be retried: \(error)")
                     }
                 }
                 do { try await Task.sleep(for: interval) } catch { return }
@@ -53,10 +55,13 @@ enum CuratorCommand {
         }
     }
 
-    private static func rollBack(_ call: Call, _ log: CuratorLog) async throws {
-        guard !call.flag("dry-run") else { throw ToolError("a rollback has no --dry-run, so nothing was done") }
+    private static func rollBack(_ call: Invocation, _ log: CuratorLog) async throws {
+        guard !call.flag("dry-run") else {
+            throw ToolError("--dry-run cannot be used with a rollback; nothing was done")
+        }
         if let id = call["rollback"] {
-            let isApplied = try await log.undo(try await log.store.memory(id, isWhole: true))
+            let isApplied = try await log.undo(
+                try await log.store.memory(id, requiresFullID: call.host.isCalledAsAIMemory))
             return call.print("rollback \(id): \(isApplied ? "applied" : "no-op")")
         }
         var count = 0

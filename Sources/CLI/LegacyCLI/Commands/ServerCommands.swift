@@ -6,20 +6,20 @@ import MCP
 import MCPRelay
 import Posix
 
-/// Commands that stay: the server of a database, an agent's session, and the sync with other servers.
+/// The long-running commands of `ai-memory`: `mcp`, `serve` and `sync-daemon`.
 enum ServerCommands {
     static let mcp = Subcommand(
-        "mcp", "Give an agent its memory by MCP on standard input and output",
+        "mcp", "Run an MCP server on standard input and output",
         [
             .option("tier", help: "keyword, semantic (the default), smart or autonomous"),
-            .option("profile", nil, .choice(["core", "full"]), or: "full", help: "Show the model 7 tools, or all"),
+            .option("profile", nil, .choice(["core", "full"]), or: "full", help: "Offer 7 core tools, or all"),
         ]
     ) { call in
         var offer = Offer()
         offer.profile = Offer.Profile(rawValue: call.text("profile")) ?? .full
         offer.tier = call["tier"].map { Offer.FeatureTier(rawValue: $0.lowercased()) ?? .semantic }
-        offer.server = (Program.former.name, Program.formerVersion)
-        // The session makes up its own name, and says by itself when a given one is invalid.
+        offer.server = (Program.legacy.name, Program.legacyVersion)
+        // The session generates its own agent id, and reports an invalid one itself.
         let store = try await call.store(as: "mcp")
         var options = store.options
         options.agentID = call.namedAgent
@@ -33,28 +33,31 @@ enum ServerCommands {
     /// Options that `mneme serve` has under the same names.
     private static let listening: [Parameter] = [
         .option("host", or: "127.0.0.1", help: "Address to listen on"),
-        .option("port", nil, .unsigned, or: "9077", help: "Its port"),
-        .option("tls-cert", nil, .path, help: "Speak HTTPS with this PEM certificate").needing("tls-key"),
-        .option("tls-key", nil, .path, help: "Its key").needing("tls-cert"),
-        .option("mtls-allowlist", nil, .path, help: "Let in only client certificates with these SHA-256").needing(
-            "tls-cert"),
-        .option("quorum-writes", nil, .unsigned, or: "0", help: "Stores that must have a write, this one counted"),
-        .option("quorum-peers", help: "Comma list of their base addresses"),
-        .option("quorum-timeout-ms", nil, .unsigned, or: "2000", help: "How long a write waits for them"),
-        .option("quorum-client-cert", nil, .path, help: "PEM certificate shown to them"),
-        .option("quorum-client-key", nil, .path, help: "Its key"),
-        .option("quorum-ca-cert", nil, .path, help: "PEM authority that they are trusted by"),
+        .option("port", nil, .unsigned, or: "9077", help: "Port to listen on"),
+        .option("tls-cert", nil, .path, help: "Serve HTTPS with this certificate (PEM)").needing("tls-key"),
+        .option("tls-key", nil, .path, help: "Private key for --tls-cert").needing("tls-cert"),
+        .option("mtls-allowlist", nil, .path, help: "File with the SHA-256 fingerprints of allowed client certificates")
+            .needing(
+                "tls-cert"),
+        .option(
+            "quorum-writes", nil, .unsigned, or: "0",
+            help: "Number of stores, including this one, that must acknowledge a write"),
+        .option("quorum-peers", help: "Comma-separated base URLs of the peers"),
+        .option("quorum-timeout-ms", nil, .unsigned, or: "2000", help: "Milliseconds that a write waits for the peers"),
+        .option("quorum-client-cert", nil, .path, help: "Client certificate (PEM) presented to peers"),
+        .option("quorum-client-key", nil, .path, help: "Private key for --quorum-client-cert"),
+        .option("quorum-ca-cert", nil, .path, help: "CA certificate (PEM) used to verify peers"),
         .option(
             "catchup-interval-secs", nil, .unsigned, or: "30",
-            help: "Between two looks at what they have; 0 never looks"),
-        .option("allow-host", help: "A name that browsers may use as Host or Origin; once per name").repeatable,
+            help: "Seconds between pulls from the peers; 0 disables them"),
+        .option("allow-host", help: "Name that browsers may send as Host or Origin; repeatable").repeatable,
     ]
 
     static let serve = Subcommand(
-        "serve", "Serve the database over HTTP; other commands go on working beside it",
-        listening + [.option("shutdown-grace-secs", nil, .unsigned, help: "Accepted; requests get 5 seconds to finish")]
+        "serve", "Serve the database over HTTP; other commands keep working meanwhile",
+        listening + [.option("shutdown-grace-secs", nil, .unsigned, help: "Ignored; requests get 5 seconds to finish")]
     ) { call in
-        // The node works in its own directory.
+        // Paths are made absolute, because the node changes its working directory.
         var words = listening.flatMap { option in
             call.arguments.all(option.name).map {
                 "--\(option.name)=" + (option.kind == .path ? URL(fileURLWithPath: $0).path : $0)
@@ -68,11 +71,11 @@ enum ServerCommands {
         try await database.prepare(ClientOptions(apiKey: nil))
         let lock = try await database.stopAndLock(database.node)
         defer { close(lock) }
-        try await call.surroundings.serve(words, database.node.directory)
+        try await call.host.serve(words, database.node.directory)
     }
 
-    /// Whether `ai-memory serve` means a data directory, as `mneme serve` does: it has options that only that knows, or
-    /// it finds the usual directory and names no database.
+    /// Whether `ai-memory serve` should behave like `mneme serve` and use a data directory. That is so if it has
+    /// options that only `mneme serve` knows, or if the default data directory exists and no database is given.
     static func meansDataDirectory(_ words: [String]) -> Bool {
         let names = words.filter { $0.hasPrefix("--") }.map { String($0.dropFirst(2).prefix { $0 != "=" }) }
         if names.contains("db") { return false }
@@ -80,22 +83,24 @@ enum ServerCommands {
         guard ProcessInfo.processInfo.environment["AI_MEMORY_DB", default: ""].isEmpty, !names.contains("help") else {
             return false
         }
-        let known = Route(rows: [Program.former, serve]).options.map(\.name)
+        let known = Route(rows: [Program.legacy, serve]).options.map(\.name)
         return !names.allSatisfy(known.contains) || Files.exists("mneme-data/log")
     }
 
     static let syncDaemon = Subcommand(
-        "sync-daemon", "Keep the database and other servers at the same memories, until Ctrl-C",
+        "sync-daemon", "Keep the database in sync with other servers, until Ctrl-C",
         [
-            .option("peers", help: "Comma list of their base addresses"),
-            .option("interval", nil, .unsigned, or: "2", help: "Seconds between two cycles"),
-            .option("api-key", help: "The key that they ask for"),
-            .option("batch-size", nil, .unsigned, or: "500", help: "Rows in one request"),
-            .option("client-cert", nil, .path, help: "PEM certificate shown to them").needing("client-key"),
-            .option("client-key", nil, .path, help: "Its key").needing("client-cert"),
-            .option("ca-cert", nil, .path, help: "PEM authority that they are trusted by"),
-            .flag("insecure-skip-server-verify", help: "Take any certificate of theirs; only with --client-cert"),
-            .option("state", nil, .path, help: "File that keeps the progress; by default beside the memories"),
+            .option("peers", help: "Comma-separated base URLs of the peers"),
+            .option("interval", nil, .unsigned, or: "2", help: "Seconds between sync cycles"),
+            .option("api-key", help: "API key sent to the peers"),
+            .option("batch-size", nil, .unsigned, or: "500", help: "Rows per request"),
+            .option("client-cert", nil, .path, help: "Client certificate (PEM) presented to peers").needing(
+                "client-key"),
+            .option("client-key", nil, .path, help: "Private key for --client-cert").needing("client-cert"),
+            .option("ca-cert", nil, .path, help: "CA certificate (PEM) used to verify peers"),
+            .flag("insecure-skip-server-verify", help: "Do not verify the peers' certificates; requires --client-cert"),
+            .option(
+                "state", nil, .path, help: "File that records sync progress; by default in the database's directory"),
         ]
     ) { call in
         let peers = try SyncPeer.list(parsing: call.text("peers"))
@@ -109,16 +114,16 @@ enum ServerCommands {
         (options.certificateFile, options.keyFile) = (call["client-cert"], call["client-key"])
         (options.authorityFile, options.verifiesServers) = (call["ca-cert"], !call.flag("insecure-skip-server-verify"))
         let daemon = try SyncDaemon(options) { call.print("sync-daemon: \($0)") }
-        let keeper = Task { try await keep(store) }
-        defer { keeper.cancel() }
+        let restarter = Task { try await keep(store) }
+        defer { restarter.cancel() }
         _ = await SignalTrap.run { await daemon.run() }
     }
 
-    /// The daemon has connections of its own, and would not start a node that has gone.
-    private static func keep(_ store: StoreLink) async throws {
+    /// Restarts the database's node if it exits. The daemon uses its own connections, which do not do that.
+    private static func keep(_ store: StoreClient) async throws {
         while let node = store.node {
             try await Task.sleep(for: .milliseconds(500))
-            do { try await node.reach(until: .now + StoreLink.startTime) } catch {
+            do { try await node.reach(until: .now + StoreClient.startTimeout) } catch {
                 if !Task.isCancelled { Console.error(block: "sync-daemon: \(error)") }
                 try await Task.sleep(for: .seconds(10))
             }

@@ -4,14 +4,14 @@ import Foundation
 import JSON
 import Posix
 
-/// A prompt at which one looks around in the store. No error ends it.
+/// The `shell` command: an interactive prompt that keeps running after errors.
 struct ShellCommand {
-    static let row = Subcommand("shell", "Look around at a prompt") { call in
+    static let command = Subcommand("shell", "Browse memories at an interactive prompt") { call in
         let shell = ShellCommand(call: call, store: try await call.store())
         call.print("\(call.arguments.route.rows[0].name) shell — type 'help' for commands, 'quit' to leave")
         while true {
-            // There is nowhere to report that the prompt could not be written.
-            _ = Descriptor.write(Array((call.memoryText.color("memory>", code: 96) + " ").utf8), to: STDERR_FILENO)
+            // A failure to write the prompt to standard error cannot be reported anywhere.
+            _ = Descriptor.write(Array((MemoryText.current.color("memory>", code: 96) + " ").utf8), to: STDERR_FILENO)
             guard let words = readLine()?.split(whereSeparator: \.isWhitespace).map(String.init) else { break }
             guard let verb = words.first else { continue }
             if ["quit", "exit", "q"].contains(verb) { break }
@@ -25,30 +25,30 @@ struct ShellCommand {
     }
 
     private static let help = """
-          recall <context>    the memories that fit best
-          search <query>      the memories that contain all words
-          list [namespace]    the most important memories
-          get <id>            one memory
-          stats               how many there are
-          namespaces          where they are
-          delete <id>         delete one for good
+          recall <context>    find the most relevant memories
+          search <query>      find memories that contain all words
+          list [namespace]    list memories by priority
+          get <id>            show a memory
+          stats               count memories
+          namespaces          list namespaces
+          delete <id>         permanently delete a memory
           quit                leave
         """
 
-    let call: Call
-    let store: StoreLink
+    let call: Invocation
+    let store: StoreClient
 
     private func run(_ verb: String, _ words: [String]) async throws {
         func argument(_ usage: String) throws -> String {
             guard !words.isEmpty else { throw CommandFailure("usage: \(usage)") }
             return words.joined(separator: " ")
         }
-        let text = call.memoryText
+        let text = MemoryText.current
         switch verb {
         case "help", "h": call.print(block: Self.help)
         case "recall", "r":
-            let question: JSONValue = ["context": .string(try argument("recall <context>")), "ranking": "keyword"]
-            show(try await store.send("POST", "/api/v1/recall", question).rows("memories"), "result(s)") {
+            let request: JSONValue = ["context": .string(try argument("recall <context>")), "ranking": "keyword"]
+            show(try await store.send("POST", "/api/v1/recall", request).rows("memories"), "result(s)") {
                 let content = String($0.content.prefix(100)).escapedLine
                 return "\(text.bar($0.priority)) score=\(Console.fixed($0.score ?? 0, decimals: 2))\n    \(content)"
             }
@@ -69,24 +69,24 @@ struct ShellCommand {
             let stats = try await store.get("/api/v1/stats")
             call.print(
                 block: "  total: \(stats.integer("total")), links: \(stats.integer("links_count"))"
-                    + FindingCommands.counts(stats.rows("by_tier"), by: "tier"))
+                    + QueryCommands.counts(stats.rows("by_tier"), by: "tier"))
         case "namespaces", "ns":
             for row in try await store.get("/api/v1/namespaces").rows("namespaces") {
                 call.print(styled: "  \(text.color(row.string("namespace"), code: 96)): \(row.integer("count"))")
             }
-        case "delete", "del", "rm": try await delete(try argument("delete <id>"))
+        case "delete", "del", "rm": try await delete(call.memoryID(argument("delete <id>"), in: store))
         default: throw CommandFailure("unknown command: \(verb). Type 'help' for commands.")
         }
     }
 
     private func delete(_ id: String) async throws {
         guard try await store.find(id)?["memory"]?.string("id") == id else { throw CommandFailure("  not found") }
-        let result = try await store.send("DELETE", StoreLink.path("memories", id))
+        let result = try await store.send("DELETE", StoreClient.path("memories", id))
         call.print(result["pending_id"]?.stringValue.map { "  queued for approval: pending_id=\($0)" } ?? "  deleted")
     }
 
     private func show(_ rows: [JSONValue], _ unit: String, _ rest: (MemoryRecord) -> String) {
-        let text = call.memoryText
+        let text = MemoryText.current
         for memory in rows.compactMap(MemoryRecord.init) {
             let tier = text.color(memory.tier, code: MemoryText.tierColors[memory.tier])
             call.print(styled: "  [\(tier)] \(text.color(memory.title, code: 1)) \(rest(memory))")

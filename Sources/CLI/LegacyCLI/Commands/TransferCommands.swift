@@ -1,5 +1,4 @@
 import APICodec
-/// Commands that take memories out and in: as JSON, from chats, and from other databases.
 import ClusterTools
 import Foundation
 import Import
@@ -7,10 +6,11 @@ import JSON
 import MCP
 import Posix
 
+/// The commands that move memories in and out: `export`, `import`, `mine` and `sync`.
 enum TransferCommands {
     static let export = Subcommand("export", "Print all memories and links as JSON") { call in
         let export = try await call.store().get("/api/v1/export")
-        guard call.surroundings.isCalledByFormerName else { return call.print(block: export.pretty) }
+        guard call.host.isCalledAsAIMemory else { return call.print(block: export.pretty) }
         let links = export.rows("links").map { $0.keeping("created_at", "relation", "source_id", "target_id") }
         call.print(block: export.keeping("count", "exported_at", "memories").adding("links", .array(links)).pretty)
     }
@@ -25,48 +25,48 @@ enum TransferCommands {
         }
         let export: JSONValue
         do { export = try JSONValue.parse(try Input.bytes(of: nil)) } catch let error as JSONError {
-            throw ToolError("standard input is no JSON: \(error); use: ai-memory import < export.json")
+            throw ToolError("standard input is not valid JSON: \(error); use: ai-memory import < export.json")
         }
         guard var memories = export["memories"]?.arrayValue else {
             throw ToolError("standard input has no array `memories`: it is not an export")
         }
-        for (place, memory) in memories.enumerated() {
+        for (index, memory) in memories.enumerated() {
             guard let key = memoryKeys.first(where: { memory[$0]?.isNull ?? true }) else { continue }
-            throw ToolError("missing field `\(key)` in memories[\(place)]; nothing was imported")
+            throw ToolError("missing field `\(key)` in memories[\(index)]; nothing was imported")
         }
         let store = try await call.store()
         let isTrusted = call.flag("trust-source")
         var restamped = 0
-        for place in memories.indices where !isTrusted {
-            var metadata = memories[place]["metadata"].flatMap { $0.objectValue == nil ? nil : $0 } ?? [:]
+        for index in memories.indices where !isTrusted {
+            var metadata = memories[index]["metadata"].flatMap { $0.objectValue == nil ? nil : $0 } ?? [:]
             if let author = metadata["agent_id"]?.stringValue, author != store.agentID {
                 metadata = metadata.adding("imported_from_agent_id", .string(author))
                 restamped += 1
             }
-            memories[place] = memories[place].adding("metadata", metadata.adding("agent_id", .string(store.agentID)))
+            memories[index] = memories[index].adding("metadata", metadata.adding("agent_id", .string(store.agentID)))
         }
         let links = export.rows("links").filter { link in
             ["source_id", "target_id", "relation"].allSatisfy { link[$0]?.stringValue != nil }
         }
-        let report = try await store.take(["links": .array(links), "memories": .array(memories)])
-        call.answer(
+        let report = try await store.importRows(["links": .array(links), "memories": .array(memories)])
+        call.report(
             [
                 "errors": .strings(report.errors), "imported": .count(report.memories), "restamped": .count(restamped),
                 "trusted_source": .bool(isTrusted),
             ], or: "imported: \(report.memories) (restamped agent_id on \(restamped))")
         guard !call.wantsJSON else { return }
-        if isTrusted { Console.error("warning: --trust-source: the authors in the file were kept as they are") }
+        if isTrusted { Console.error("warning: --trust-source: the authors in the file were preserved") }
         for line in report.errors + report.notes { Console.error("  \(line)") }
     }
 
     static let mine = Subcommand(
-        "mine", "Make memories of the conversations in an export of Claude, ChatGPT or Slack",
+        "mine", "Import conversations from Claude, ChatGPT or Slack",
         [
             .argument("path", .path, help: "The export: a file, or for Slack a directory"),
-            .option("format", "f", help: "claude, chatgpt or slack").required,
+            .option("format", "f", help: "Export format: claude, chatgpt or slack").required,
             .option("namespace", "n", help: "Namespace; by default <format>-export"),
-            .option("tier", "t", or: "mid", help: "short, mid or long"),
-            .option("min-messages", nil, .unsigned, or: "3", help: "Leave out shorter conversations"), .dryRun,
+            .option("tier", "t", or: "mid", help: "Tier of the new memories: short, mid or long"),
+            .option("min-messages", nil, .unsigned, or: "3", help: "Skip conversations with fewer messages"), .dryRun,
         ]
     ) { call in
         guard let format = ChatFormat(rawValue: call.text("format").lowercased()) else {
@@ -75,11 +75,13 @@ enum TransferCommands {
         let (tier, namespace) = (try call.checkedTier(), call["namespace"] ?? "\(format)-export")
         let all = try format.conversations(at: call.text("path"))
         let long = all.filter { $0.messages.count >= call.count("min-messages") }
-        let kept = Conversation.withOwnTitles(long.filter { !$0.messages.isEmpty })
-        let facts: JSONValue = [
+        let kept = Conversation.withUniqueTitles(long.filter { !$0.messages.isEmpty })
+        let summary: JSONValue = [
             "namespace": .string(namespace), "tier": .string(tier), "total_conversations": .count(all.count),
         ]
-        if call.flag("dry-run") { return preview(kept, of: format, facts.adding("filtered", .count(long.count)), call) }
+        if call.flag("dry-run") {
+            return preview(kept, of: format, summary.adding("filtered", .count(long.count)), call)
+        }
         let store = try await call.collectedStore()
         let now = Now.text
         let memories = kept.map { conversation -> JSONValue in
@@ -88,16 +90,16 @@ enum TransferCommands {
                 "title": .string(conversation.title), "content": .string(conversation.content),
                 "tags": [.string(format.source)], "priority": 5, "confidence": 0.8, "source": .string(format.source),
                 "created_at": .string(conversation.createdAt ?? now), "updated_at": .string(now),
-                "expires_at": .nullable(NodeSettings(call.settings).end(of: tier)),
+                "expires_at": .nullable(NodeSettings(call.settings).expiry(for: tier)),
                 "metadata": ["agent_id": .string(store.agentID), "mined_from": .string(format.source)],
             ]
         }
-        let report = try await store.take(["memories": .array(memories)])
+        let report = try await store.importRows(["memories": .array(memories)])
         for line in report.errors { Console.error("warning: \(line)") }
         let skipped = long.count - kept.count
         let errors = kept.count - report.memories
-        call.answer(
-            facts.adding("errors", .count(errors)).adding("imported", .count(report.memories)).adding(
+        call.report(
+            summary.adding("errors", .count(errors)).adding("imported", .count(report.memories)).adding(
                 "skipped", .count(skipped)),
             lines: [
                 "Imported \(report.memories) memories from \(all.count) conversations "
@@ -106,7 +108,8 @@ enum TransferCommands {
             ])
     }
 
-    private static func preview(_ kept: [Conversation], of format: ChatFormat, _ facts: JSONValue, _ call: Call) {
+    private static func preview(_ kept: [Conversation], of format: ChatFormat, _ summary: JSONValue, _ call: Invocation)
+    {
         let rows = kept.map { conversation -> JSONValue in
             [
                 "content_length": .count(conversation.content.utf8.count),
@@ -114,14 +117,14 @@ enum TransferCommands {
                 "source": .string(format.source), "title": .string(conversation.title),
             ]
         }
-        let whole = facts.adding("dry_run", true).adding("memories", .array(rows)).adding(
+        let whole = summary.adding("dry_run", true).adding("memories", .array(rows)).adding(
             "would_import", .count(rows.count))
         guard !call.wantsJSON else { return call.print(block: whole.pretty) }
         let head = [
             "Dry run — no memories will be stored", "",
-            "Total conversations found: \(facts.integer("total_conversations"))",
-            "After filter (>=\(call.count("min-messages")) messages): \(facts.integer("filtered"))",
-            "Namespace: \(facts.string("namespace"))", "Tier: \(facts.string("tier"))", "",
+            "Total conversations found: \(summary.integer("total_conversations"))",
+            "After filter (>=\(call.count("min-messages")) messages): \(summary.integer("filtered"))",
+            "Namespace: \(summary.string("namespace"))", "Tier: \(summary.string("tier"))", "",
         ]
         let lines = rows.map {
             "  \($0.string("title")) (\($0.integer("messages")) msgs, \($0.integer("content_length")) bytes)"
@@ -132,8 +135,8 @@ enum TransferCommands {
     static let sync = Subcommand(
         "sync", "Exchange memories and links with another database",
         [
-            .argument("remote-db", .path, help: "The other database: a file of v0.6.3, or one that --db has made"),
-            .option("direction", "d", or: "merge", help: "pull or push overwrite; with merge the newer row wins"),
+            .argument("remote-db", .path, help: "The other database: a v0.6.3 file, or one created with --db"),
+            .option("direction", "d", or: "merge", help: "pull and push overwrite one side; merge keeps the newer row"),
             .trustSource, .dryRun,
         ]
     ) { call in
@@ -144,30 +147,30 @@ enum TransferCommands {
             endpoints: store.endpoints, options: store.options, agentID: call.flag("trust-source") ? nil : store.agentID
         )
         let report: FileSyncReport
-        if remote.isStore, !isOwnFile || remote.isPlate {
+        if remote.isStore, !isOwnFile || remote.isPlaceholder {
             let other = try await call.link(to: remote, as: store.agentID)
             report = try await exchange(sync, store, with: other, direction, isDryRun: isDryRun)
         } else {
             if (Files.status(remote.path)?.st_size ?? 0) == 0 { try FormerSnapshot.write([:], to: remote.path) }
             report = try await sync.run(path: remote.path, direction, isDryRun: isDryRun)
-            if isOwnFile, !isDryRun, direction != .push { try remote.noteSource() }
+            if isOwnFile, !isDryRun, direction != .push { try remote.recordSource() }
         }
-        call.answer(report.json, block: report.text)
+        call.report(report.json, block: report.text)
         for row in report.refused { Console.error("left out: \(row)") }
     }
 
-    /// Two stores of ours: each syncs with a snapshot of the other.
+    /// Syncs two Mneme stores by syncing each with a snapshot of the other.
     private static func exchange(
-        _ sync: FileSync, _ store: StoreLink, with other: StoreLink, _ direction: FileSync.Direction, isDryRun: Bool
+        _ sync: FileSync, _ store: StoreClient, with other: StoreClient, _ direction: FileSync.Direction, isDryRun: Bool
     ) async throws -> FileSyncReport {
         try await Scratch.run { directory in
-            let (ours, theirs, tellsOther) = (
+            let (ours, theirs, updatesOther) = (
                 directory + "/ours.db", directory + "/theirs.db", direction != .pull && !isDryRun
             )
-            if tellsOther { try await store.writeSnapshot(to: ours) }
+            if updatesOther { try await store.writeSnapshot(to: ours) }
             try await other.writeSnapshot(to: theirs)
             var report = try await sync.run(path: theirs, direction, isDryRun: isDryRun)
-            guard tellsOther else { return report }
+            guard updatesOther else { return report }
             report.refused += try await FileSync(endpoints: other.endpoints, options: other.options, agentID: nil)
                 .run(path: ours, direction == .push ? .pull : .merge, isDryRun: false).refused
             return report
@@ -175,15 +178,15 @@ enum TransferCommands {
     }
 }
 
-extension StoreLink {
-    /// One state of the store, as a database file that v0.6.3 opens too.
+extension StoreClient {
+    /// Writes a consistent snapshot of the store as a database file that v0.6.3 can open.
     func writeSnapshot(to path: String) async throws {
         try FormerSnapshot.write(try await get("/api/v1/export"), to: path)
     }
 }
 
 enum Scratch {
-    /// Lends a directory that is gone afterwards, also after Ctrl-C.
+    /// Runs `body` with a temporary directory, which is removed afterwards, even after Ctrl-C.
     static func run<Value: Sendable>(_ body: @escaping @Sendable (String) async throws -> Value) async throws -> Value {
         let directory = try TemporaryDirectory(prefix: "mneme")
         let (result, signal) = await SignalTrap.run { () -> Result<Value, any Error> in

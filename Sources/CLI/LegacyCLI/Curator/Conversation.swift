@@ -3,7 +3,7 @@ import JSON
 import Posix
 import TextFormats
 
-/// Conversations as Claude, ChatGPT and Slack export them, and the title and content that a memory gets of one.
+/// A conversation from a Claude, ChatGPT or Slack export, with the title and content of the memory made from it.
 struct Conversation {
     typealias Message = (role: String, text: String)
     private static let titleBytesMax = 100
@@ -26,7 +26,7 @@ struct Conversation {
         if title.isEmpty { title = "Conversation" }
     }
 
-    /// Whole messages while they fit. A first one that does not fit is cut.
+    /// As many complete messages as fit. If the first message is too long, it is truncated.
     var content: String {
         var content = ""
         for message in messages {
@@ -39,8 +39,8 @@ struct Conversation {
         return content
     }
 
-    /// Conversations of one title would replace each other, so the later ones get a number.
-    static func withOwnTitles(_ conversations: [Conversation]) -> [Conversation] {
+    /// Numbers duplicate titles, because memories with the same title would replace each other.
+    static func withUniqueTitles(_ conversations: [Conversation]) -> [Conversation] {
         var taken = Set<String>()
         var numbers = [String: Int]()
         return conversations.map { original in
@@ -53,7 +53,7 @@ struct Conversation {
         }
     }
 
-    /// Chats hold pasted output of terminals, whose control characters no memory may have.
+    /// Removes control characters, which are invalid in a memory but occur in pasted terminal output.
     private static func clean(_ text: String) -> String {
         String(text.unicodeScalars.filter { $0 == "\n" || $0 == "\t" || $0.properties.generalCategory != .control })
     }
@@ -72,14 +72,14 @@ enum ChatFormat: String {
         }
     }
 
-    /// One conversation a line, or one array of all.
+    /// Parses either JSON Lines with one conversation per line, or one array of conversations.
     private static func claude(_ bytes: [UInt8], _ path: String) throws(ToolError) -> [JSONValue] {
         if bytes.first(where: { $0 > 0x20 }) == UInt8(ascii: "[") { return try array(bytes, path) }
         var values: [JSONValue] = []
-        for (place, line) in bytes.split(separator: 0x0a, omittingEmptySubsequences: false).enumerated()
+        for (index, line) in bytes.split(separator: 0x0a, omittingEmptySubsequences: false).enumerated()
         where line.contains(where: { $0 > 0x20 }) {
             do { values.append(try JSONValue.parse(Array(line))) } catch {
-                throw ToolError("invalid JSON on line \(place + 1) of \(path): \(error)")
+                throw ToolError("invalid JSON on line \(index + 1) of \(path): \(error)")
             }
         }
         return values
@@ -92,7 +92,7 @@ enum ChatFormat: String {
         return elements
     }
 
-    /// Messages are a list, or the nodes of a tree, which are put in the order of their times.
+    /// Parses a conversation. Its messages are either a list or the nodes of a tree, which are sorted by time.
     private static func conversation(_ value: JSONValue) -> Conversation {
         var messages = value.rows("chat_messages").map { message -> Conversation.Message in
             let role = message["sender"]?.stringValue ?? message["role"]?.stringValue ?? "unknown"
@@ -128,15 +128,15 @@ enum ChatFormat: String {
         return Timestamp.text(Instant(seconds: Int64(seconds)))
     }
 
-    /// A directory for each channel, with a file for each day.
+    /// Parses a Slack export, which has a directory per channel and a file per day.
     private static func slack(_ path: String) throws(ToolError) -> [Conversation] {
         guard Files.isDirectory(path) else {
-            throw ToolError("\(path) is no directory; unpack the export of Slack first")
+            throw ToolError("\(path) is not a directory; unpack the Slack export first")
         }
         var channels: [Conversation] = []
         for channel in try Files.names(in: path) where Files.isDirectory("\(path)/\(channel)") {
             var posts: [JSONValue] = []
-            // Archives made on a Mac have a hidden twin of each file.
+            // Archives created on macOS contain a hidden metadata file for each file.
             for day in try Files.names(in: "\(path)/\(channel)") where day.hasSuffix(".json") && !day.hasPrefix(".") {
                 let file = "\(path)/\(channel)/\(day)"
                 posts += try array(try Input.bytes(of: file), file)

@@ -1,8 +1,4 @@
 import APICodec
-/// One cycle of the curator: tags and contradictions by a language model, then merging, forgetting and priorities.
-///
-/// All passes judge the memories as they were when the cycle began, and leave alone one that somebody has changed since.
-/// What is merged or forgotten goes to the archive, and `CuratorLog` can bring it back.
 import ClusterTools
 import Foundation
 import JSON
@@ -10,6 +6,11 @@ import MCPRelay
 import Posix
 import TextFormats
 
+/// Runs one curator cycle: a language model adds tags and finds contradictions, then memories are merged, forgotten and
+/// reprioritized.
+///
+/// All passes work on the memories as they were at the start of the cycle, and skip any that changed since. Merged and
+/// forgotten memories are archived, and `CuratorLog` can restore them.
 struct Curator: Sendable {
     static let agentID = "ai:curator"
     private static let contentBytesMin = 50
@@ -17,7 +18,7 @@ struct Curator: Sendable {
     private static let clusterMax = 8
     private static let daySeconds: Int64 = 86_400
 
-    let store: StoreLink
+    let store: StoreClient
     let model: LanguageModel?
     let operationsMax: Int
     let isDryRun: Bool
@@ -33,7 +34,7 @@ struct Curator: Sendable {
             let rows = try await store.memories(namespace: nil, tier: tier, limit: 4 * operationsMax + 1)
             if rows.count > 4 * operationsMax {
                 report.errors.append(
-                    "only \(4 * operationsMax) memories of the tier \(tier) were scanned; raise --max-ops")
+                    "only \(4 * operationsMax) memories in the \(tier) tier were scanned; raise --max-ops")
             }
             scanned += rows.prefix(4 * operationsMax)
         }
@@ -47,19 +48,19 @@ struct Curator: Sendable {
             return report.completed()
         }
         let before = rows
-        for place in eligible.prefix(operationsMax) {
+        for index in eligible.prefix(operationsMax) {
             try Task.checkCancellation()
             report.attempted += 1
-            do { rows[place] = try await annotate(rows[place], model, &report) } catch {
-                report.errors.append("\(rows[place].string("id")): \(error)")
+            do { rows[index] = try await annotate(rows[index], model, &report) } catch {
+                report.errors.append("\(rows[index].string("id")): \(error)")
             }
         }
         report.skipped = eligible.count - report.attempted
-        // A contradiction is acted on in the cycle after it was noted, which leaves time to look at it.
+        // A contradiction is acted on one cycle after it was recorded, which gives the user time to review it.
         let superseded = before.filter { isSuperseded($0, among: before) }.map { $0.string("id") }
-        try await tidy(rows, superseded: Set(superseded), model, &report)
+        try await reorganize(rows, superseded: Set(superseded), model, &report)
         report = report.completed()
-        if !isDryRun { try await log.note(report) }
+        if !isDryRun { try await log.record(report) }
         return report
     }
 
@@ -72,11 +73,11 @@ struct Curator: Sendable {
 
     private func isLong(_ row: JSONValue) -> Bool { row.string("content").utf8.count >= Self.contentBytesMin }
 
-    /// The memory as it is now, unless its text is no longer the one that was judged.
+    /// Reads the memory again, and throws if it has changed since the cycle started.
     private func current(_ row: JSONValue) async throws -> JSONValue {
-        let now = try await store.memory(row.string("id"), isWhole: true)
+        let now = try await store.memory(row.string("id"), requiresFullID: true)
         guard now["updated_at"] == row["updated_at"] else {
-            throw ToolError("it was changed meanwhile, and is left alone")
+            throw ToolError("skipped because it changed during the cycle")
         }
         return now
     }
@@ -101,14 +102,15 @@ struct Curator: Sendable {
         if !isDryRun {
             _ = try await current(row)
             annotated = try await store.send(
-                "PUT", StoreLink.path("memories", row.string("id")), ["metadata": metadata])
+                "PUT", StoreClient.path("memories", row.string("id")), ["metadata": metadata])
         }
         report.tagged += 1
         if isContradicted { report.contradictions += 1 }
         return annotated
     }
 
-    /// Tagging changes `updated_at`, so the time of creation says which of two is newer.
+    /// Whether a newer memory with at least equal confidence contradicts `row`. It compares `created_at`, because
+    /// tagging changes `updated_at`.
     private func isSuperseded(_ row: JSONValue, among rows: [JSONValue]) -> Bool {
         let rivals = row["metadata"]?.texts("confirmed_contradictions") ?? []
         return !rivals.isEmpty
@@ -119,7 +121,7 @@ struct Curator: Sendable {
             }
     }
 
-    private func tidy(
+    private func reorganize(
         _ rows: [JSONValue], superseded: Set<String>, _ model: LanguageModel, _ report: inout CuratorReport
     ) async throws {
         var gone = Set<String>()
@@ -163,7 +165,8 @@ struct Curator: Sendable {
         try await log.consolidate(originals, into: summary)
     }
 
-    /// Groups of one namespace whose words overlap with those of their first, by Jaccard's measure.
+    /// Groups memories of one namespace whose words overlap with those of the group's first memory, by Jaccard
+    /// similarity.
     static func clusters(_ rows: [JSONValue]) -> [[JSONValue]] {
         let words = rows.map { row in
             Set(row.string("content").lowercased().split { !$0.isLetter && !$0.isNumber }.filter { $0.utf8.count >= 3 })
@@ -183,7 +186,8 @@ struct Curator: Sendable {
         return clusters
     }
 
-    /// What is used often and lately rises; what is old and was never used sinks.
+    /// Raises the priority of a memory that is used often and recently, and lowers that of an old one that was never
+    /// used.
     private static func priority(of row: JSONValue) -> Int {
         func days(since key: String) -> Int64? {
             Timestamp.instant(row.string(key)).map { (Now.seconds - $0.seconds) / daySeconds }
@@ -240,7 +244,7 @@ struct CuratorReport: Sendable {
         return JSONValue.object(JSONObject(members)).pretty(inOrder: members.map(\.0))
     }
 
-    private var facts: [(name: String, value: String)] {
+    private var summary: [(name: String, value: String)] {
         [
             ("started_at", startedAt), ("completed_at", completedAt), ("duration_ms", "\(milliseconds)"),
             ("memories_scanned", "\(scanned)"), ("memories_eligible", "\(eligible)"), ("operations", "\(attempted)"),
@@ -250,10 +254,10 @@ struct CuratorReport: Sendable {
     }
 
     var text: String {
-        let lines = facts.map { "  " + "\($0.name):".rightPadded(to: 19) + $0.value } + errors.map { "    - \($0)" }
+        let lines = summary.map { "  " + "\($0.name):".rightPadded(to: 19) + $0.value } + errors.map { "    - \($0)" }
         return (["curator cycle report"] + lines).map(\.escapedLine).joined(separator: "\n")
     }
 
-    /// For the log of the daemon.
-    var line: String { (facts.map { "\($0.name)=\($0.value)" } + errors.prefix(1)).joined(separator: " ") }
+    /// The report as one line for the daemon's log.
+    var line: String { (summary.map { "\($0.name)=\($0.value)" } + errors.prefix(1)).joined(separator: " ") }
 }

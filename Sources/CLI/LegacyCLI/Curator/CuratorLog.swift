@@ -1,19 +1,19 @@
 import APICodec
-/// The changes of the curator, each with a memory in `_curator/rollback` that says how to undo it.
-///
-/// Entries have the form of v0.6.3, so those in an imported database can be undone too.
 import ClusterTools
 import Foundation
 import JSON
 import Posix
 
+/// Applies the curator's changes, and records how to undo each as a memory in `_curator/rollback`.
+///
+/// Entries use the format of v0.6.3, so those in an imported database can be undone too.
 struct CuratorLog {
     private static let namespace = "_curator/rollback"
     private static let reversedTag = "_reversed"
-    /// An entry is the content of a memory, and needs a little room beside the rows that it holds.
+    /// The size limit for the rows in an entry. It leaves space for the entry's other fields within the content limit.
     private static let rowsBytesMax = 65_000
 
-    let store: StoreLink
+    let store: StoreClient
 
     func consolidate(_ originals: [JSONValue], into summary: String) async throws {
         let kept = try Self.fitting(.array(originals))
@@ -32,7 +32,7 @@ struct CuratorLog {
     }
 
     func setPriority(of row: JSONValue, to priority: Int) async throws {
-        try await store.send("PUT", StoreLink.path("memories", row.string("id")), ["priority": .count(priority)])
+        try await store.send("PUT", StoreClient.path("memories", row.string("id")), ["priority": .count(priority)])
         try await add(
             "priority_adjust",
             [
@@ -41,7 +41,7 @@ struct CuratorLog {
             ])
     }
 
-    func note(_ report: CuratorReport) async throws {
+    func record(_ report: CuratorReport) async throws {
         var report = report
         (report.errors, report.passErrors) = (Array(report.errors.prefix(20)), Array(report.passErrors.prefix(20)))
         try await write("curator cycle", report.pretty, in: "_curator/reports", tier: "mid", tags: ["_report"])
@@ -49,7 +49,7 @@ struct CuratorLog {
 
     private static func fitting(_ rows: JSONValue) throws(ToolError) -> JSONValue {
         guard rows.encoded().count <= rowsBytesMax else {
-            throw ToolError("too large for the log, so it is left alone")
+            throw ToolError("skipped because it is too large for the rollback log")
         }
         return rows
     }
@@ -72,7 +72,7 @@ struct CuratorLog {
 
     // MARK: Undoing
 
-    /// Entries that were undone count too.
+    /// Returns the newest entries, including those that were already undone.
     func newest(_ count: Int) async throws -> [JSONValue] {
         let entries = try await store.memories(namespace: Self.namespace, limit: .max)
         return Array(entries.sorted { $0.string("created_at") > $1.string("created_at") }.prefix(count))
@@ -81,34 +81,38 @@ struct CuratorLog {
     /// - Returns: false when there was nothing to undo.
     func undo(_ entry: JSONValue) async throws -> Bool {
         guard !entry.texts("tags").contains(Self.reversedTag) else { return false }
-        // What is no JSON has no action, and is refused below.
+        // Invalid JSON has no action, so it is rejected below.
         let record = (try? JSONValue.parse(entry.string("content"))) ?? .null
         var isApplied = true
         switch record.string("action") {
         case "consolidate":
-            try await bringBack(record.rows("originals"))
+            try await restore(record.rows("originals"))
             // The summary may have been edited since, so it is kept in the archive.
             try await store.send(
                 "POST", "/api/v1/archive", ["ids": [.string(record.string("result_id"))], "reason": "rollback"])
-        case "forget": try await bringBack([record["snapshot"] ?? .null])
+        case "forget": try await restore([record["snapshot"] ?? .null])
         case "priority_adjust":
             let id = record.string("memory_id")
             isApplied = try await store.find(id) != nil
             if isApplied {
                 try await store.send(
-                    "PUT", StoreLink.path("memories", id), ["priority": .count(record.integer("before"))])
+                    "PUT", StoreClient.path("memories", id), ["priority": .count(record.integer("before"))])
             }
         default:
             throw ToolError(
-                "\(entry.string("id")) is no rollback entry; `ai-memory list -n \(Self.namespace) --json` shows those")
+                """
+                \(entry.string("id")) is not a rollback entry; list them with `ai-memory list -n \(Self.namespace) \
+                --json`
+                """
+            )
         }
         try await store.send(
-            "PUT", StoreLink.path("memories", entry.string("id")),
+            "PUT", StoreClient.path("memories", entry.string("id")),
             ["tags": .strings(entry.texts("tags") + [Self.reversedTag])])
         return isApplied
     }
 
-    private func bringBack(_ rows: [JSONValue]) async throws {
+    private func restore(_ rows: [JSONValue]) async throws {
         var missing: [JSONValue] = []
         for row in rows where try await store.find(row.string("id")) == nil { missing.append(row) }
         for namespace in Set(missing.map { $0.string("namespace") }) {
@@ -116,10 +120,13 @@ struct CuratorLog {
             let others = try await store.memories(namespace: namespace, limit: .max)
             guard let other = others.first(where: { titles.contains($0.string("title")) }) else { continue }
             throw ToolError(
-                "rollback aborted: the title '\(other.string("title"))' now belongs to \(other.string("id")); rename that "
+                """
+                rollback aborted: the title '\(other.string("title"))' now belongs to \(other.string("id")); rename \
+                that 
+                """
                     + "with `update -T`, and run this again")
         }
-        let report = try await store.take(["memories": .array(missing)])
+        let report = try await store.importRows(["memories": .array(missing)])
         guard report.memories == missing.count else {
             throw ToolError("rollback is incomplete: " + (report.errors + report.notes).joined(separator: "; "))
         }

@@ -4,12 +4,13 @@ import Foundation
 import PersonalNode
 import Posix
 
-/// Puts other data in the place of a database's, and keeps the former under another name.
+/// Replaces a database's data, keeping the previous data under another name.
 ///
-/// A snapshot is loaded into a node of its own first, so a restore that fails or is interrupted then changes nothing.
-/// Its data waits as `data.next` while the old leaves; whoever opens the database next finishes what was begun.
+/// A snapshot is first loaded into a separate node, so a restore that fails or is interrupted at that stage changes
+/// nothing. The new data waits in `data.next` while the old data is moved away. The next command that opens the
+/// database completes an interrupted swap.
 extension Database {
-    /// - Returns: the database that now holds what was here; nil when there was none.
+    /// - Returns: the name of the database that holds the previous data, or nil if there was none.
     func restore(from snapshot: String, _ options: ClientOptions) async throws -> String? {
         try checkOwner()
         let lock = try await lock()
@@ -22,34 +23,34 @@ extension Database {
             try scratch.directory.prepare()
             try NodeSettings.scratch.write(into: scratch.directory)
             _ = try await Self.load(snapshot, into: scratch, options)
-            try await scratch.stop(until: .now + StoreLink.startTime)
+            try await scratch.stop(until: .now + StoreClient.startTimeout)
         } catch {
             try await scratch.discard()
-            throw ToolError("\(error)\nNothing was restored, and \(name) is as it was")
+            throw ToolError("\(error)\nNothing was restored, and \(name) is unchanged")
         }
         let nodeLock = try await stopAndLock(ownNode)
         defer { close(nodeLock) }
         try Files.move(scratch.directory.path + "/data", to: nextDataPath)
         let aside = Files.exists(path) || Files.exists(sourcePath) ? try moveAside(as: "pre-restore") : nil
-        // What is left is of a first import that was cut off.
+        // Any remaining data is from an interrupted first import.
         try Files.remove(directory.path + "/data")
         try finishRestore()
         try await scratch.discard()
         return aside
     }
 
-    /// The setup lock must be held.
+    /// Moves restored data into place, if there is any. The setup lock must be held.
     func finishRestore() throws(ToolError) {
         guard Files.exists(nextDataPath) else { return }
         let isOldInPlace = Files.exists(directory.path + "/data") || Files.exists(sharedMarkPath)
         guard !isOldInPlace else { return try Files.remove(nextDataPath) }
-        if !Files.exists(path) { try writePlate() }
-        try noteSource()
+        if !Files.exists(path) { try writePlaceholder() }
+        try recordSource()
         try Files.move(nextDataPath, to: directory.path + "/data")
     }
 
-    /// The setup lock must be held.
-    /// - Returns: the name of the database that has the data now.
+    /// Moves the current data to a new database. The setup lock must be held.
+    /// - Returns: the name of that database.
     func setAside(as reason: String) async throws -> String {
         try await refuseWhileServed(ownNode)
         let nodeLock = try await stopAndLock(ownNode)
@@ -65,7 +66,8 @@ extension Database {
         defer { close(otherLock) }
         if Files.exists(sourcePath) {
             let aside = try moveAside(as: "replaced", keepsFile: true)
-            Console.error("note: a database was moved onto \(name); what it held is under --db \(Files.quoted(aside))")
+            Console.error(
+                "note: a database was moved onto \(name); the previous memories are in --db \(Files.quoted(aside))")
         }
         for entry in Self.entries where Files.exists(other.path + entry) {
             try Files.move(other.path + entry, to: directory.path + entry)
@@ -73,16 +75,16 @@ extension Database {
         try Files.remove(other.path)
     }
 
-    /// What makes up a store. The source moves last, so a move that was cut off is taken up again.
+    /// The files of a store. `source` is moved last, so that an interrupted move is resumed.
     private static var entries: [String] {
-        // What a peer has sent to the old data, it has to send to the new again.
+        // The sync state moves with the old data, so that peers send everything again to the new data.
         let ledger: [String] = ([""] + sideSuffixes).map { "/" + syncStateName + $0 }
         return ledger + ["/data", "/personal", "/source"]
     }
 
-    /// Ends the node, and keeps agents from starting another until the descriptor is closed.
+    /// Stops the node, and prevents agents from starting another until the returned descriptor is closed.
     func stopAndLock(_ node: PersonalNode) async throws -> Int32 {
-        let deadline = ContinuousClock.now + StoreLink.startTime
+        let deadline = ContinuousClock.now + StoreClient.startTimeout
         while true {
             if let lock = try node.directory.lock() { return lock }
             try await refuseWhileServed(node)
@@ -103,7 +105,7 @@ extension Database {
             number += 1
             target = "\(stem)-\(number).db"
         }
-        // A file that was renamed to make room keeps its memories.
+        // If the file was renamed before it was replaced, the memories follow it to its new name.
         if keepsFile || !Files.exists(path), let file = try renamedFile() { target = file }
         let other = try Database(target, settings: settings, personal: personal)
         let isSetUp = Files.exists(sourcePath)
@@ -117,16 +119,16 @@ extension Database {
         for suffix in Self.sideSuffixes + [""] where !keepsFile && Files.exists(path + suffix) {
             try Files.move(path + suffix, to: target + suffix)
         }
-        if (Files.status(target)?.st_size ?? 0) == 0 { try other.writePlate() }
-        if isSetUp { try other.noteSource() }
-        // The name is given back in the form in which the user wrote the database's.
+        if (Files.status(target)?.st_size ?? 0) == 0 { try other.writePlaceholder() }
+        if isSetUp { try other.recordSource() }
+        // Return the name in the same form, relative or absolute, that the user gave.
         guard Files.name(name) == Files.name(path) else { return target }
         return name.dropLast(Files.name(name).count) + Files.name(target)
     }
 }
 
 extension NodeSettings {
-    /// For a node that lives for one command, and should not spend its time on vectors.
+    /// Settings for a temporary node, which does not compute embeddings.
     static var scratch: NodeSettings {
         var settings = NodeSettings()
         settings.usesModel = false
@@ -135,16 +137,16 @@ extension NodeSettings {
 }
 
 extension PersonalNode {
-    /// Whether the node is a process of `ai-memory serve`, which no command may end.
+    /// Whether the node is an `ai-memory serve` process, which other commands must not stop.
     var isServer: Bool {
         get async throws {
-            try await report(until: .now + StoreLink.startTime)?.generation == NodeSettings.servingGeneration
+            try await report(until: .now + StoreClient.startTimeout)?.generation == NodeSettings.servingGeneration
         }
     }
 
-    /// Ends the node and removes its directory.
+    /// Stops the node and removes its directory.
     func discard() async throws {
-        try await stop(until: .now + StoreLink.startTime)
+        try await stop(until: .now + StoreClient.startTimeout)
         try Files.remove(directory.path)
     }
 }

@@ -6,43 +6,44 @@ import MCPRelay
 import PersonalNode
 import Posix
 
-/// What `--db FILE` stands for: a store of its own in the directory `FILE.mneme`, with a node that starts and ends by
-/// itself.
+/// The database that `--db FILE` names: a store in the directory `FILE.mneme`, with a node that starts and stops on
+/// demand.
 ///
-/// A file of v0.6.3 is imported once and never written. Where there is no file, a plate is put in its place: a few lines
-/// of text, so that a copy of it cannot pass for an empty database. `FILE.mneme/source` is written last when a store is
-/// set up, so a setup that was cut off is repeated. Setting up and restoring take turns by `FILE.mneme/setup.lock`.
+/// A v0.6.3 file is imported once and never written. If there is no file, a short text placeholder is created, so that
+/// a copy of it cannot be mistaken for an empty database. `FILE.mneme/source` is written last during setup, so an
+/// interrupted setup is repeated. `FILE.mneme/setup.lock` serializes setup and restore.
 struct Database: Sendable {
     static let suffix = ".mneme"
     static let syncStateName = "mneme-sync.state"
     static let sideSuffixes = ["-wal", "-shm"]
-    private static let plateMark = "Mneme keeps the memories of this database"
-    private static let plate = """
-        \(plateMark) in the directory beside it, whose name ends in \(suffix).
+    private static let placeholderMark = "Mneme keeps the memories of this database"
+    private static let placeholder = """
+        \(placeholderMark) in the directory beside it, whose name ends in \(suffix).
         Move or copy the two together. `ai-memory backup` writes a file that holds everything.
 
         """
 
-    /// As the user wrote it.
+    /// The path as the user gave it.
     let name: String
-    /// Absolute and without links, so that all names of a file lead to one store.
+    /// The absolute path with symbolic links resolved, so that all names of a file lead to the same store.
     let path: String
     let settings: NodeSettings
     let personal: PersonalNode
-    /// An agent asks, whose earlier sessions may have stored in the person's own node.
+    /// Whether the caller is an MCP session, whose earlier sessions may have written to the personal node.
     var isForAgent = false
 
     init(_ name: String, settings: NodeSettings, personal: PersonalNode) throws(ToolError) {
         guard name != ":memory:" else {
-            throw ToolError("there is no database in memory; use --db \"$(mktemp -d)/a.db\"")
+            throw ToolError("in-memory databases are not supported; use --db \"$(mktemp -d)/a.db\"")
         }
         guard let parent = Files.real(Files.parent(name)) else {
             throw ToolError(
-                "failed to open database \(name): its directory is missing; make it with: mkdir -p "
+                "failed to open database \(name): its directory is missing; create it with: mkdir -p "
                     + Files.quoted(Files.parent(name)))
         }
         guard Files.status(name).map({ $0.st_mode & S_IFMT == S_IFREG }) ?? !name.hasSuffix("/") else {
-            throw ToolError("failed to open database \(name): it is no file; name one, as in --db ai-memory.db")
+            throw ToolError(
+                "failed to open database \(name): it is not a file; give a file name, such as --db ai-memory.db")
         }
         self.name = name
         self.settings = settings
@@ -52,52 +53,56 @@ struct Database: Sendable {
 
     var directory: PersonalDirectory { PersonalDirectory(path: path + Self.suffix) }
     var sourcePath: String { directory.path + "/source" }
-    /// Data that a restore has made ready, and has yet to put in place.
+    /// Restored data that has not been moved into place yet.
     var nextDataPath: String { directory.path + "/data.next" }
-    /// The memories are in the person's own node, where `mneme mcp --db` or an earlier build has put them.
+    /// A marker file meaning that the memories are in the personal node, where `mneme mcp --db` or an earlier release
+    /// put them.
     var sharedMarkPath: String { directory.path + "/personal" }
     var ownNode: PersonalNode { personal.sibling(in: directory) }
     var node: PersonalNode { Files.exists(sharedMarkPath) ? personal : ownNode }
 
-    /// Whether the memories are in a store of ours, and not in the file.
-    var isStore: Bool { Files.exists(sourcePath) || isPlate }
+    /// Whether the memories are in a Mneme store rather than in the file itself.
+    var isStore: Bool { Files.exists(sourcePath) || isPlaceholder }
 
-    var isPlate: Bool { beginning.starts(with: Self.plateMark.utf8) }
+    var isPlaceholder: Bool { beginning.starts(with: Self.placeholderMark.utf8) }
     private var beginning: [UInt8] {
         let descriptor = Foundation.open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { return [] }
         defer { close(descriptor) }
-        // A file that cannot be read is no plate, and its import says why.
-        return (try? Input.piece(of: descriptor, named: path)) ?? []
+        // An unreadable file is not a placeholder, and the import reports the error.
+        return (try? Input.chunk(of: descriptor, named: path)) ?? []
     }
 
-    func open(_ options: ClientOptions) async throws -> StoreLink {
+    func open(_ options: ClientOptions) async throws -> StoreClient {
         try await prepare(options)
-        return try await StoreLink(starting: node, options: options)
+        return try await StoreClient(starting: node, options: options)
     }
 
-    /// Sets the store up, unless it is ready. That is the usual case, and takes no lock.
+    /// Sets up the store if necessary. The common case, a store that is ready, takes no lock.
     func prepare(_ options: ClientOptions) async throws {
         try checkOwner()
         let isReady = Source(at: sourcePath)?.stamp == stamp && NodeSettings(in: directory) == settings
         if isReady, !Files.exists(nextDataPath) { return }
         if !Files.exists(directory.path) { try await followRename() }
-        if !Files.exists(directory.path), isPlate { throw lonePlate }
+        if !Files.exists(directory.path), isPlaceholder { throw orphanedPlaceholder }
         let lock = try await lock()
         defer { close(lock) }
         try finishRestore()
         if let other = try renamedStore() { try await replace(by: other) }
         if NodeSettings(in: directory) != settings {
             try settings.write(into: directory)
-            if try await !ownNode.isServer { try await ownNode.stop(until: .now + StoreLink.startTime) }
+            if try await !ownNode.isServer { try await ownNode.stop(until: .now + StoreClient.startTimeout) }
         }
         if let source = Source(at: sourcePath), !parts.isEmpty, Files.exists(path) { return try compare(with: source) }
         let wasSetUp = Files.exists(sourcePath)
         if wasSetUp {
-            // Removing or truncating the file is how a script empties its database.
+            // Scripts reset their database by removing or truncating the file.
             let aside = try await setAside(as: "removed")
             Console.error(
-                "note: \(name) was removed or emptied, so it begins anew; what it held is under --db \(Files.quoted(aside))"
+                """
+                note: \(name) was removed or emptied, so it starts empty; the previous memories are in --db \
+                \(Files.quoted(aside))
+                """
             )
         }
         if !wasSetUp, parts.isEmpty, isForAgent, personal.directory.mayHoldDatabases {
@@ -107,14 +112,14 @@ struct Database: Sendable {
         try await setUp(options)
     }
 
-    /// The caller closes the descriptor.
+    /// Takes the setup lock. The caller closes the returned descriptor.
     func lock() async throws -> Int32 {
         do { try directory.prepare() } catch {
             throw ToolError(
-                "failed to open database \(name): \(error); its directory must be one that you can write to")
+                "failed to open database \(name): \(error); its directory must be writable")
         }
         let lock = try await Files.lock(directory.path + "/setup.lock")
-        // The default database lies in the working directory, which is often a repository.
+        // The default database is in the working directory, which is often a git repository.
         if !Files.exists(directory.path + "/.gitignore") { try Files.write("*\n", to: directory.path + "/.gitignore") }
         return lock
     }
@@ -125,52 +130,62 @@ struct Database: Sendable {
             "\(directory.path) belongs to user \(owner); run this as that user: sudo -u '#\(owner)' ai-memory …")
     }
 
-    private var lonePlate: ToolError {
+    private var orphanedPlaceholder: ToolError {
         ToolError(
-            "\(name) was copied or moved without its memories, which are in a directory beside the original: bring that "
-                + "to \(directory.path), or use `ai-memory backup` and `restore`. To begin empty: rm \(Files.quoted(name))"
+            """
+            \(name) was copied or moved without its memories, which are in a directory beside the original: move that \
+            directory to \(directory.path), or use `ai-memory backup` and `restore`. To start empty: rm \
+            \(Files.quoted(name))
+            """
         )
     }
 
     private func setUp(_ options: ClientOptions) async throws {
         if (Files.status(path)?.st_size ?? 0) == 0 {
-            try writePlate()
-        } else if isPlate {
-            // A setup was cut off behind the plate.
+            try writePlaceholder()
+        } else if isPlaceholder {
+            // An earlier setup was interrupted after it wrote the placeholder.
         } else if !beginning.starts(with: "SQLite format 3\0".utf8) {
             if !Files.exists(directory.path + "/data") { try Files.remove(directory.path) }
             throw ToolError(
-                "failed to open database \(name): file is not a database, or cannot be read. If it is encrypted, export "
-                    + "it where its passphrase is known, and give the export to `ai-memory import`")
+                """
+                failed to open database \(name): file is not a database, or cannot be read. If it is encrypted, export \
+                it with a program that has the passphrase, and pass the export to `ai-memory import`
+                """
+            )
         } else if try await FormerImport.wasImported(path, into: personal) {
             try Files.write("", to: sharedMarkPath)
-            Console.error("note: \(name) was imported into \(personal.directory.path) before, and goes on there")
+            Console.error(
+                "note: \(name) was imported into \(personal.directory.path) before, and is still served from there")
         } else {
             let count = try await Self.load(path, into: ownNode, options)
             Console.error(
-                "note: imported \(count) memories from \(name) into \(directory.path); the file is left as it was, and "
-                    + "gets no new memories")
+                """
+                note: imported \(count) memories from \(name) into \(directory.path); the file is unchanged and will \
+                not receive new memories
+                """
+            )
         }
-        try noteSource()
+        try recordSource()
     }
 
-    /// An empty file that is there keeps its permissions.
-    func writePlate() throws(ToolError) {
-        guard Files.status(path)?.st_size == 0 else { return try Files.write(Self.plate, to: path) }
-        try Files.append(Self.plate, to: path)
+    /// Writes the placeholder. An existing empty file keeps its permissions.
+    func writePlaceholder() throws(ToolError) {
+        guard Files.status(path)?.st_size == 0 else { return try Files.write(Self.placeholder, to: path) }
+        try Files.append(Self.placeholder, to: path)
     }
 
-    /// Imports a database file, and says what of it was not taken.
+    /// Imports a database file and warns about rows that were not imported.
     /// - Returns: the number of memories.
     static func load(_ file: String, into node: PersonalNode, _ options: ClientOptions) async throws -> Int {
-        let store = try await StoreLink(starting: node, options: options)
+        let store = try await StoreClient(starting: node, options: options)
         let report = try await Importer(store.endpoints, options: store.options).run(path: file) { _, _, _ in }
-        for line in report.errors + report.leftOut { Console.error("warning: not taken over: \(line)") }
+        for line in report.errors + report.leftOut { Console.error("warning: not imported: \(line)") }
         return report.memories
     }
 }
 
-// MARK: The file as it was when the store was made
+// MARK: Detecting changes to the source file
 
 extension Database {
     private struct Source {
@@ -185,7 +200,7 @@ extension Database {
         }
     }
 
-    /// The newest rows of a file of v0.6.3 lie in its write-ahead file.
+    /// The non-empty files of a database. The newest rows of a v0.6.3 database are in its write-ahead log.
     private static func partsOf(_ file: String) -> [String] {
         [file, file + "-wal"].filter { (Files.status($0)?.st_size ?? 0) > 0 }
     }
@@ -200,21 +215,22 @@ extension Database {
         .joined(separator: " ")
     }
 
-    func noteSource() throws(ToolError) {
+    func recordSource() throws(ToolError) {
         try Files.write("\(stamp)\n\(try Files.digest(of: parts))\n", to: sourcePath)
     }
 
     private func compare(with source: Source) throws(ToolError) {
         guard source.stamp != stamp else { return }
-        // A copy of the whole directory has other times and the same bytes.
+        // A copy of the whole directory has different timestamps but the same content.
         let digest = try Files.digest(of: parts)
-        if isPlate {
-            // All plates are alike, so one that was put back cannot be told from one that came with its directory.
+        if isPlaceholder {
+            // All placeholders are identical, so a restored one cannot be distinguished from one copied with its
+            // directory.
             Console.error(
                 "note: \(name) was copied or overwritten, but holds no memories: they are those in \(directory.path). "
                     + "To go back to an earlier state, use `ai-memory backup` and `restore`")
         }
-        if isPlate || digest == source.digest { return try noteSource() }
+        if isPlaceholder || digest == source.digest { return try recordSource() }
         let file = Files.quoted(name)
         let command = "ai-memory --db \(Files.quoted(name))"
         Console.error(
@@ -225,7 +241,8 @@ extension Database {
             """)
     }
 
-    /// The store of a file that has got this name in its directory, if the store has yet to follow.
+    /// Finds the store of a file that was renamed to this name within its directory, if the store still has the old
+    /// name.
     private func renamedStore() throws(ToolError) -> PersonalDirectory? {
         let parent = Files.parent(path)
         let stamp = self.stamp
@@ -240,7 +257,7 @@ extension Database {
         return nil
     }
 
-    /// The file of this store, if it has got another name in its directory and has not been opened by that name.
+    /// Finds this store's file if it was renamed within its directory and has not been opened under the new name.
     func renamedFile() throws(ToolError) -> String? {
         let parent = Files.parent(path)
         guard let source = Source(at: sourcePath), access(parent, R_OK) == 0 else { return nil }
@@ -252,10 +269,10 @@ extension Database {
         return nil
     }
 
-    /// Takes along the store of a file that got another name in its directory.
+    /// Renames the store to match a file that was renamed within its directory.
     private func followRename() async throws {
         guard let other = try renamedStore() else { return }
-        try await personal.sibling(in: other).stop(until: .now + StoreLink.startTime)
+        try await personal.sibling(in: other).stop(until: .now + StoreClient.startTimeout)
         // Another command may have done the same meanwhile.
         if rename(other.path, directory.path) != 0, !Files.exists(directory.path) {
             throw ToolError("move \(other.path) to \(directory.path)", errno: errno)

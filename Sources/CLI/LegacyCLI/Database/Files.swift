@@ -1,10 +1,10 @@
-import COpenSSL
 import ClusterTools
 import Foundation
+import MnemeCrypto
 import Posix
 import TextFormats
 
-/// The few things that commands do to files, with errors that name the file.
+/// File operations whose errors name the file.
 enum Files {
     static func status(_ path: String) -> stat? {
         var status = stat()
@@ -13,21 +13,21 @@ enum Files {
 
     static func exists(_ path: String) -> Bool { status(path) != nil }
     static func isDirectory(_ path: String) -> Bool { status(path).map { $0.st_mode & S_IFMT == S_IFDIR } ?? false }
-    /// A URL would take a tilde for the home directory, which the calls that open the file do not.
+    /// Returns the parent directory. A leading tilde is literal, as it is for `open`; `URL` alone would expand it.
     static func parent(_ path: String) -> String {
         URL(fileURLWithPath: path.hasPrefix("~") ? "./" + path : path).deletingLastPathComponent().path
     }
 
     static func name(_ path: String) -> String { path.split(separator: "/").last.map(String.init) ?? path }
 
-    /// Without links and dots; nil when there is no such file.
+    /// Returns the canonical path, or nil if the file does not exist.
     static func real(_ path: String) -> String? {
         guard let resolved = realpath(path, nil) else { return nil }
         defer { free(resolved) }
         return String(cString: resolved)
     }
 
-    /// Sorted.
+    /// Returns the sorted names in a directory.
     static func names(in directory: String) throws(ToolError) -> [String] {
         do { return try FileManager.default.contentsOfDirectory(atPath: directory).sorted() } catch {
             throw ToolError("cannot list \(directory): \(error.localizedDescription)")
@@ -40,7 +40,7 @@ enum Files {
         }
     }
 
-    /// With all that is in it. What is not there is no error.
+    /// Removes a file or directory recursively. A missing path is not an error.
     static func remove(_ path: String) throws(ToolError) {
         guard exists(path) else { return }
         do { try FileManager.default.removeItem(atPath: path) } catch {
@@ -48,7 +48,7 @@ enum Files {
         }
     }
 
-    /// The new name is on the disk when this returns.
+    /// Renames a file and syncs the directory, so that the new name is durable.
     static func move(_ path: String, to target: String) throws(ToolError) {
         guard rename(path, target) == 0 else { throw ToolError("move \(path) to \(target)", errno: errno) }
         try sync(parent(target))
@@ -61,7 +61,7 @@ enum Files {
         guard fsync(descriptor) == 0 || errno == EINVAL else { throw ToolError("sync \(path)", errno: errno) }
     }
 
-    /// Whole or not at all.
+    /// Writes a file atomically.
     static func write(_ text: String, to path: String) throws(ToolError) {
         let draft = "\(parent(path))/.\(getpid()).draft"
         defer { unlink(draft) }
@@ -86,7 +86,7 @@ enum Files {
         return descriptor
     }
 
-    /// Waits for the lock of a file, which is made if it is missing. Closing the descriptor gives the lock up.
+    /// Waits for an exclusive lock on a file, creating the file if necessary. Closing the descriptor releases the lock.
     static func lock(_ path: String) async throws -> Int32 {
         let descriptor = try opened(path, O_RDWR | O_CREAT)
         do {
@@ -101,35 +101,36 @@ enum Files {
         return descriptor
     }
 
-    /// SHA-256 in hexadecimal, of the files one behind the other.
+    /// Returns the hexadecimal SHA-256 of the concatenated files.
     static func digest(of paths: [String]) throws(ToolError) -> String {
-        let context = EVP_MD_CTX_new()
-        defer { EVP_MD_CTX_free(context) }
-        var isSound = context != nil && EVP_DigestInit_ex(context, EVP_sha256(), nil) == 1
+        let hash = SHA256Digest()
         for path in paths {
             let descriptor = try opened(path, O_RDONLY)
             defer { close(descriptor) }
-            while isSound, let piece = try Input.piece(of: descriptor, named: path) {
-                isSound = EVP_DigestUpdate(context, piece, piece.count) == 1
-            }
+            while let bytesRead = try Input.chunk(of: descriptor, named: path) { hash.add(bytesRead) }
         }
-        var digest = [UInt8](repeating: 0, count: Int(SHA256_DIGEST_LENGTH))
-        guard isSound, EVP_DigestFinal_ex(context, &digest, nil) == 1 else {
-            throw ToolError("libcrypto does not compute SHA-256")
-        }
-        return digest.map { String(format: "%02x", $0) }.joined()
+        return hexadecimal(hash.finish())
     }
 
-    /// The word as a shell has to be given it, for commands that a message suggests.
+    /// Quotes a word for use in a suggested shell command.
     static func quoted(_ word: String) -> String {
         word.allSatisfy { $0.isLetter || $0.isNumber || "/._-".contains($0) }
             ? word : "'" + word.replacing("'", with: "'\\''") + "'"
     }
 }
 
-/// Files and standard input as UTF-8, in whichever encoding their byte-order mark names.
-enum Input {
+/// Reads files and standard input, converting to UTF-8 from the encoding that a byte-order mark indicates.
+package enum Input {
     private static let bytesMaxDefault = 1 << 30
+
+    /// Returns the content of a memory: `value` itself, or standard input if `value` is `-`.
+    package static func content(_ value: String) throws(ToolError) -> String {
+        guard value == "-" else { return value }
+        guard let text = String(validating: try bytes(of: nil, bytesMax: 1 << 20), as: UTF8.self) else {
+            throw ToolError("standard input is not valid UTF-8: save it as UTF-8, or as UTF-16 with a byte-order mark")
+        }
+        return text
+    }
 
     /// - Parameter path: nil reads standard input.
     static func bytes(of path: String?, bytesMax: Int = bytesMaxDefault) throws(ToolError) -> [UInt8] {
@@ -138,19 +139,19 @@ enum Input {
         defer { if path != nil { close(descriptor) } }
         let name = path ?? "standard input"
         var bytes: [UInt8] = []
-        while let piece = try piece(of: descriptor, named: name) {
-            bytes += piece
+        while let bytesRead = try chunk(of: descriptor, named: name) {
+            bytes += bytesRead
             guard bytes.count <= bytesMax else { throw ToolError("\(name) exceeds max size of \(bytesMax) bytes") }
         }
         return WrittenText.utf8(bytes)
     }
 
-    /// nil at the end.
-    static func piece(of descriptor: Int32, named name: String) throws(ToolError) -> [UInt8]? {
-        var piece = [UInt8](repeating: 0, count: 1 << 16)
+    /// Reads the next chunk, or returns nil at the end of the input.
+    static func chunk(of descriptor: Int32, named name: String) throws(ToolError) -> [UInt8]? {
+        var bytesRead = [UInt8](repeating: 0, count: 1 << 16)
         while true {
-            let count = read(descriptor, &piece, piece.count)
-            if count >= 0 { return count == 0 ? nil : Array(piece[..<count]) }
+            let count = read(descriptor, &bytesRead, bytesRead.count)
+            if count >= 0 { return count == 0 ? nil : Array(bytesRead[..<count]) }
             if errno == EAGAIN {
                 Descriptor.wait(on: descriptor, for: POLLIN)
             } else if errno != EINTR {

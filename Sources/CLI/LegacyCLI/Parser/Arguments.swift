@@ -1,16 +1,18 @@
-/// Reads a command line by the grammar of v0.6.3, and words its complaints as scripts know them.
+import ClusterTools
+
+/// Parses a command line with the grammar and the error phrases of v0.6.3.
 ///
-/// Options of the program stand anywhere; `-n x`, `-nx`, `-n=x`, `--namespace x` and `--namespace=x` are the same.
+/// Global options may appear anywhere. `-n x`, `-nx`, `-n=x`, `--namespace x` and `--namespace=x` are equivalent.
 struct Arguments: Sendable {
     enum Request: Sendable { case run, help, version }
 
     private(set) var route: Route
     private(set) var request = Request.run
     private var values: [String: [String]] = [:]
-    /// What was given since the last command word. An option behind that word overrides the same one before it.
+    /// The parameters given since the last command name. They override the same options given before that name.
     private var own: Set<String> = []
 
-    /// - Throws: a failure with the exit code for wrong usage.
+    /// - Throws: a failure with exit code 2 for a usage error.
     init(_ words: [String], program: Subcommand) throws(CommandFailure) {
         route = Route(rows: [program])
         var rest = words[...]
@@ -30,13 +32,13 @@ struct Arguments: Sendable {
                 try set(positional, word)
             }
         }
-        if request == .run { try checkWhole() }
+        if request == .run { try validate() }
     }
 
     func isGiven(_ name: String) -> Bool { values[name] != nil }
     func all(_ name: String) -> [String] { values[name] ?? [] }
 
-    /// The value that was given, else the default.
+    /// Returns the given value, or the default.
     subscript(name: String) -> String? {
         values[name]?.last ?? route.command.parameters.first { $0.name == name }?.fallback
     }
@@ -45,14 +47,14 @@ struct Arguments: Sendable {
 
     private mutating func descend(to name: String) throws(CommandFailure) {
         guard let action = route.command.actions.first(where: { $0.name == name }) else {
-            let tip = Self.nearest(to: name, in: route.command.actions.map(\.name)).map { "did you mean '\($0)'?" }
-            throw complaint("unrecognized subcommand '\(name)'", tip: tip)
+            let tip = Spelling.nearest(to: name, in: route.command.actions.map(\.name)).map { "did you mean '\($0)'?" }
+            throw usageError("unrecognized subcommand '\(name)'", tip: tip)
         }
         route.rows.append(action)
         own = []
     }
 
-    /// Words are cut as scalars, because a value may begin with a mark that would join the sign before it.
+    /// Splits the word by Unicode scalars, because a value may start with a combining mark that would merge with `=`.
     private mutating func takeOption(_ word: String, _ rest: inout ArraySlice<String>) throws(CommandFailure) {
         let scalars = word.unicodeScalars.dropFirst()
         let isLong = scalars.first == "-"
@@ -60,20 +62,20 @@ struct Arguments: Sendable {
         let name = String(head)
         let tail = scalars[head.endIndex...]
         if word == "--help" || word == "-h" { request = .help }
-        if word == "--version" || word == "-V", route.rows.count == 1 { request = .version }
+        if word == "--version" || word == "-V", route.rows.count == 1 || !route.isLegacy { request = .version }
         guard request == .run else { return }
         guard let option = route.options.first(where: { isLong ? $0.name == name : $0.letter == name.first }) else {
             guard let positional = nextPositional, positional.takesDashes else { throw unexpected(word) }
             return try set(positional, word)
         }
         if option.kind == .flag {
-            guard tail.isEmpty else { throw complaint("unexpected value in '\(word)': '\(option.label)' takes none") }
+            guard tail.isEmpty else { throw usageError("unexpected value in '\(word)': '\(option.label)' takes none") }
             return try set(option, "")
         }
         guard tail.isEmpty else { return try set(option, String(tail.first == "=" ? tail.dropFirst() : tail)) }
-        guard let value = rest.popFirst() else { throw complaint("a value is required for '\(option.label)'") }
+        guard let value = rest.popFirst() else { throw usageError("a value is required for '\(option.label)'") }
         guard option.takesDashes || value == "-" || !value.hasPrefix("-") else {
-            throw complaint(
+            throw usageError(
                 "a value is required for '\(option.label)', but unexpected argument '\(value)' was found",
                 tip: "if that is the value, write '--\(option.name)=\(value)'")
         }
@@ -82,28 +84,30 @@ struct Arguments: Sendable {
 
     private mutating func set(_ parameter: Parameter, _ value: String) throws(CommandFailure) {
         if let expectation = parameter.expectation(missedBy: value) {
-            throw complaint("invalid value '\(value)' for '\(parameter.label)': \(expectation)")
+            throw usageError("invalid value '\(value)' for '\(parameter.label)': \(expectation)")
         }
         guard own.insert(parameter.name).inserted || parameter.isRepeatable else {
-            throw complaint("the argument '\(parameter.label)' cannot be used multiple times")
+            throw usageError("the argument '\(parameter.label)' cannot be used multiple times")
         }
         values[parameter.name, default: []].append(value)
     }
 
-    private func checkWhole() throws(CommandFailure) {
+    private func validate() throws(CommandFailure) {
         guard route.command.handler != nil else {
+            let names = route.command.actions.map(\.name).joined(separator: ", ")
+            guard route.isLegacy else { throw usageError("a subcommand is required: \(names)") }
             throw CommandFailure("error: a subcommand is required\n\n" + HelpText(route).text, code: 2)
         }
         let parameters = route.command.parameters
         let given = parameters.filter { isGiven($0.name) }
         for parameter in given {
-            guard let rival = given.first(where: { parameter.rivals.contains($0.name) }) else { continue }
-            throw complaint("the argument '\(parameter.label)' cannot be used with '\(rival.label)'")
+            guard let conflict = given.first(where: { parameter.conflicts.contains($0.name) }) else { continue }
+            throw usageError("the argument '\(parameter.label)' cannot be used with '\(conflict.label)'")
         }
-        let wanted = given.flatMap(\.companions)
+        let wanted = given.flatMap(\.requirements)
         let missing = parameters.filter { ($0.isRequired || wanted.contains($0.name)) && !own.contains($0.name) }
         guard missing.isEmpty else {
-            throw complaint(
+            throw usageError(
                 "the following required arguments were not provided:" + missing.map { "\n  \($0.label)" }.joined())
         }
     }
@@ -111,33 +115,18 @@ struct Arguments: Sendable {
     private func unexpected(_ word: String) -> CommandFailure {
         var tip = route.positionals.isEmpty ? nil : "put a text of several words in quotes"
         if word.hasPrefix("-") {
-            tip = Self.nearest(to: word, in: route.options.map { "--" + $0.name }).map { "did you mean '\($0)'?" }
+            tip = Spelling.nearest(to: word, in: route.options.map { "--" + $0.name }).map { "did you mean '\($0)'?" }
         }
-        return complaint("unexpected argument '\(word)' found", tip: tip)
+        return usageError("unexpected argument '\(word)' found", tip: tip)
     }
 
-    private func complaint(_ text: String, tip: String? = nil) -> CommandFailure {
+    private func usageError(_ text: String, tip: String? = nil) -> CommandFailure {
         let parts = [
             "error: \(text)", tip.map { "  tip: \($0)" }, HelpText(route).usage,
-            "'\(route.words) --help' says more.",
+            "See '\(route.words) --help' for more information.",
         ]
-        return CommandFailure(parts.compactMap { $0 }.joined(separator: "\n\n"), code: 2)
-    }
-
-    /// The name that at most two slips of the fingers turn into the word, by Levenshtein's distance.
-    private static func nearest(to word: String, in names: [String]) -> String? {
-        let typed = Array(word.utf8.prefix(64))
-        func distance(_ name: String) -> Int {
-            var row = Array(0...typed.count)
-            for byte in name.utf8 {
-                var next = [row[0] + 1]
-                for place in typed.indices {
-                    next.append(min(next[place] + 1, row[place + 1] + 1, row[place] + (typed[place] == byte ? 0 : 1)))
-                }
-                row = next
-            }
-            return row[typed.count]
-        }
-        return names.filter { distance($0) <= 2 }.min { distance($0) < distance($1) }
+        var failure = CommandFailure(parts.compactMap { $0 }.joined(separator: "\n\n"), code: 2)
+        failure.usageProblem = (route.path, text + (tip.map { "; \($0)" } ?? ""))
+        return failure
     }
 }

@@ -1,11 +1,11 @@
-/// Scripts with which shells complete commands and options.
+/// Generates the shell completion scripts of `ai-memory`.
 ///
-/// All five work alike: they walk the words typed so far to find the command, and offer what may follow it. Where
-/// nothing fits, the shell offers files.
+/// Each script walks the words typed so far to find the command, then offers the words that may follow it. If none
+/// matches, the shell offers file names.
 enum CompletionScript: String, CaseIterable {
     case bash, elvish, fish, powershell, zsh
 
-    /// The words of a command, and what may follow them. Neither holds a character that a shell would act on.
+    /// Each command with the words that may follow it. Neither contains shell metacharacters.
     private typealias Offers = [(command: String, words: String)]
 
     func text(for program: Subcommand) -> String {
@@ -105,7 +105,8 @@ enum CompletionScript: String, CaseIterable {
             }
             $found = '\(name)'
             foreach ($word in $ast.CommandElements | Select-Object -Skip 1) {
-                if ($word.Extent.EndOffset -lt $cursor -and $offers.ContainsKey("$found $word")) { $found = "$found $word" }
+                if ($word.Extent.EndOffset -lt $cursor -and $offers.ContainsKey("$found $word")) { $found = "$found \
+        $word" }
             }
             $offers[$found].Split(' ') | Where-Object { $_.StartsWith($typed) }
         }

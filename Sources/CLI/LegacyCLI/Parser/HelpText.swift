@@ -1,7 +1,7 @@
-/// What `--help` and `man` print.
+/// Generates the output of `ai-memory --help` and `ai-memory man`.
 struct HelpText {
     private typealias Section = (title: String, entries: [(term: String, text: String)])
-    /// With less room than this beside the terms, their texts go below them.
+    /// If fewer columns remain beside the terms, the descriptions are printed below them.
     private static let textColumnsMin = 36
 
     private let route: Route
@@ -65,7 +65,7 @@ struct HelpText {
         }
     }
 
-    /// One page in the macros of man(7), for the program and all its commands.
+    /// Generates one man(7) page for the program and all its commands.
     static func manual(of program: Subcommand, version: String) -> String {
         func escaped(_ text: String) -> String {
             "\\&" + text.replacing("\\", with: "\\e").replacing("-", with: "\\-")
@@ -89,7 +89,7 @@ struct HelpText {
         lines += [
             ".SH FILES", ".TP", escaped("~/.config/ai-memory/config.toml"), "Settings.", ".TP", "<DB>.mneme/",
             "The memories of the database <DB>.", ".SH EXIT STATUS",
-            "0 for success, 1 for a failure, 2 for wrong usage.",
+            "0 for success, 1 for a failure, 2 for a usage error.",
             ".SH SEE ALSO", "\\fBmneme\\fR(1)",
         ]
         return lines.joined(separator: "\n")

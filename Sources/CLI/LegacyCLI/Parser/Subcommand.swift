@@ -1,14 +1,14 @@
-/// One command as a row: its name, its parameters and its handler.
+/// The declaration of a command: its name, parameters and handler.
 ///
-/// The parser, the help, the manual page and the completions all read these rows, so they cannot disagree.
-struct Subcommand: Sendable {
-    typealias Handler = @Sendable (Call) async throws -> Void
+/// Parsing, help, manual pages and completions are all derived from it, so they cannot disagree.
+package struct Subcommand: Sendable {
+    typealias Handler = @Sendable (Invocation) async throws -> Void
 
-    var name: String
-    var summary: String
-    var parameters: [Parameter] = []
+    package var name: String
+    package var summary: String
+    package var parameters: [Parameter] = []
     var actions: [Subcommand] = []
-    /// nil: one of the actions has to be named.
+    /// If nil, the user must name one of the actions.
     var handler: Handler?
 
     init(_ name: String, _ summary: String, _ parameters: [Parameter] = [], _ handler: @escaping Handler) {
@@ -19,7 +19,7 @@ struct Subcommand: Sendable {
     }
 
     /// - Parameters:
-    ///   - parameters: hold for all actions, and may stand before or behind their names.
+    ///   - parameters: apply to all actions, and may appear before or after the action's name.
     ///   - otherwise: runs when no action is named.
     init(_ name: String, _ summary: String, _ parameters: [Parameter] = [], actions: [Subcommand], otherwise: Handler?)
     {
@@ -30,20 +30,23 @@ struct Subcommand: Sendable {
         handler = otherwise
     }
 
-    /// This command and all below it, each with the rows that lead to it.
+    /// The routes to this command and to all its descendants.
     var routes: [Route] { [Route(rows: [self])] + actions.flatMap(\.routes).map { Route(rows: [self] + $0.rows) } }
 }
 
-/// The way from the program to one of its commands.
+/// The chain of commands from the program to one of its subcommands.
 struct Route: Sendable {
     /// Never empty: the program comes first.
     var rows: [Subcommand]
 
     var command: Subcommand { rows[rows.count - 1] }
     var words: String { rows.map(\.name).joined(separator: " ") }
+    /// The command names after the program name.
+    var path: [String] { rows.dropFirst().map(\.name) }
+    var isLegacy: Bool { rows[0].name == Program.legacy.name }
     var positionals: [Parameter] { command.parameters.filter(\.isPositional) }
 
-    /// The command's own options, then those of the rows above that it does not have itself.
+    /// The command's own options, followed by the inherited options that it does not override.
     var options: [Parameter] {
         rows.reversed().flatMap(\.parameters).reduce(into: []) { found, next in
             if !next.isPositional, !found.contains(where: { $0.name == next.name }) { found.append(next) }
@@ -51,25 +54,26 @@ struct Route: Sendable {
     }
 }
 
-struct Parameter: Sendable {
-    enum Kind: Sendable, Equatable {
+/// The declaration of an option, flag or positional argument.
+package struct Parameter: Sendable {
+    package enum Kind: Sendable, Equatable {
         case flag, text, path, integer, unsigned, number
         case choice([String])
     }
 
-    var kind: Kind
-    var name: String
-    var letter: Character?
-    var help: String
-    var fallback: String?
-    var isPositional = false
-    var isRequired = false
-    var isRepeatable = false
+    package var kind: Kind
+    package var name: String
+    package var letter: Character?
+    package var help: String
+    package var fallback: String?
+    package var isPositional = false
+    package var isRequired = false
+    package var isRepeatable = false
     /// Its value may begin with a dash.
     var takesDashes = false
-    /// Options that must be given with it, and options that must not.
-    var companions: [String] = []
-    var rivals: [String] = []
+    /// Options that are required with this one, and options that conflict with it.
+    var requirements: [String] = []
+    var conflicts: [String] = []
 
     static func option(
         _ name: String, _ letter: Character? = nil, _ kind: Kind = .text, or fallback: String? = nil, help: String
@@ -86,8 +90,8 @@ struct Parameter: Sendable {
     var required: Parameter { with(\.isRequired, true) }
     var repeatable: Parameter { with(\.isRepeatable, true) }
     var dashed: Parameter { with(\.takesDashes, true) }
-    func needing(_ names: String...) -> Parameter { with(\.companions, names) }
-    func excluding(_ names: String...) -> Parameter { with(\.rivals, names) }
+    func needing(_ names: String...) -> Parameter { with(\.requirements, names) }
+    func excluding(_ names: String...) -> Parameter { with(\.conflicts, names) }
 
     private func with<Value>(_ field: WritableKeyPath<Parameter, Value>, _ value: Value) -> Parameter {
         var changed = self
@@ -95,7 +99,7 @@ struct Parameter: Sendable {
         return changed
     }
 
-    /// As messages and the help name it: `<ID>`, `--json`, `--title <TITLE>`.
+    /// The name shown in messages and help: `<ID>`, `--json`, `--title <TITLE>`.
     var label: String {
         let value = "<\(name.uppercased().replacing("-", with: "_"))>"
         return isPositional ? value : kind == .flag ? "--\(name)" : "--\(name) \(value)"
@@ -103,7 +107,7 @@ struct Parameter: Sendable {
 
     var choices: [String] { if case .choice(let names) = kind { names } else { [] } }
 
-    /// What a value has to be, if this one is not.
+    /// Describes the expected value if `value` is invalid, and returns nil otherwise.
     func expectation(missedBy value: String) -> String? {
         switch kind {
         case .flag, .text: nil
@@ -117,16 +121,16 @@ struct Parameter: Sendable {
 }
 
 extension Parameter {
-    static let id = argument("id", help: "The memory's id, or the beginning of exactly one")
+    static let id = argument("id", help: "Id of the memory, or a unique prefix")
     static let namespace = option("namespace", "n", help: "Only this namespace")
     static let ownNamespace = option(
         "namespace", "n", help: "Namespace; by default the name of the git repository, else of the directory")
     static let tier = option("tier", "t", help: "Only this tier: short, mid or long")
-    static let dryRun = flag("dry-run", help: "Say what would be done, and change nothing")
-    static let trustSource = flag("trust-source", help: "Keep the authors of the rows, instead of naming this agent")
-    static let offset = option("offset", nil, .unsigned, or: "0", help: "Leave out so many at the beginning")
+    static let dryRun = flag("dry-run", help: "Show what would be done without changing anything")
+    static let trustSource = flag("trust-source", help: "Keep the original authors instead of recording this agent")
+    static let offset = option("offset", nil, .unsigned, or: "0", help: "Number of results to skip")
 
     static func limit(_ count: Int) -> Parameter {
-        option("limit", nil, .unsigned, or: "\(count)", help: "At most so many")
+        option("limit", nil, .unsigned, or: "\(count)", help: "Maximum number of results")
     }
 }

@@ -1,5 +1,4 @@
 import APICodec
-/// Requests to a store by its public API: to a cluster, or to a node that is started again when it has gone.
 import Client
 import ClusterTools
 import Import
@@ -7,17 +6,18 @@ import JSON
 import PersonalNode
 import Posix
 
-/// A node has answered, and has said no.
-struct Refused: Error, CustomStringConvertible {
+/// An error response from a node.
+struct ErrorResponse: Error, CustomStringConvertible {
     var status: Int
     var description: String
 }
 
-struct StoreLink: Sendable {
-    /// The most rows that a node gives in one answer.
+/// A client for a store's public API. The store is a cluster, or a local node that is restarted if it has exited.
+struct StoreClient: Sendable {
+    /// The maximum number of rows in one response.
     static let pageRowsMax = 1_000
-    /// A node that starts may have a long log to replay.
-    static let startTime = Duration.seconds(120)
+    /// The startup timeout, which allows for replaying a long log.
+    static let startTimeout = Duration.seconds(120)
 
     let endpoints: [Endpoint]
     let options: ClientOptions
@@ -26,7 +26,7 @@ struct StoreLink: Sendable {
 
     init(endpoints: [Endpoint], options: ClientOptions, node: PersonalNode? = nil) {
         var options = options
-        // An export is one answer, and a lone node has no other to which a slow request could go.
+        // An export is a single large response. With only one node, a slow request cannot be retried elsewhere.
         options.limits.responseBytesMax = 1 << 30
         if endpoints.count == 1 { options.attemptTimeoutMilliseconds = options.callTimeoutMilliseconds }
         self.endpoints = endpoints
@@ -36,7 +36,7 @@ struct StoreLink: Sendable {
     }
 
     init(starting node: PersonalNode, options: ClientOptions) async throws(ToolError) {
-        try await node.reach(until: .now + Self.startTime)
+        try await node.reach(until: .now + Self.startTimeout)
         self.init(endpoints: [node.directory.endpoint], options: options, node: node)
     }
 
@@ -50,7 +50,7 @@ struct StoreLink: Sendable {
         return try await answer(to: ClientRequest(method: "GET", target: path + text.text))
     }
 
-    /// A write takes effect once, however often it has to be sent.
+    /// Sends a write with an idempotency key, so that it takes effect once even if it is retried.
     @discardableResult
     func send(_ method: String, _ path: String, _ body: JSONValue? = nil) async throws -> JSONValue {
         try await answer(
@@ -58,25 +58,26 @@ struct StoreLink: Sendable {
                 method: method, target: path, body: body?.encoded(), idempotencyKey: IdempotencyKey.random()))
     }
 
-    /// The memory under `memory` and its `links`; nil when no id begins so.
+    /// Returns `memory` and `links` for an id or id prefix, or nil if nothing matches.
     func find(_ id: String) async throws -> JSONValue? {
         guard !id.isEmpty else { throw ToolError("id cannot be empty") }
-        do { return try await get(Self.path("memories", id)).keeping("links", "memory") } catch let refused as Refused
+        do { return try await get(Self.path("memories", id)).keeping("links", "memory") } catch let refused
+            as ErrorResponse
             where refused.status == 404
         {
             return nil
         }
     }
 
-    /// - Parameter isWhole: the beginning of an id does not do.
-    func memory(_ id: String, isWhole: Bool = false) async throws -> JSONValue {
-        guard let memory = try await find(id)?["memory"], !isWhole || memory.string("id") == id else {
+    /// - Parameter requiresFullID: whether to require the full id and reject a prefix.
+    func memory(_ id: String, requiresFullID: Bool = false) async throws -> JSONValue {
+        guard let memory = try await find(id)?["memory"], !requiresFullID || memory.string("id") == id else {
             throw CommandFailure("not found: \(id)")
         }
         return memory
     }
 
-    /// Up to `limit` rows of a list, from as many pages as that takes.
+    /// Fetches up to `limit` rows of a list, across as many pages as necessary.
     func rows(
         _ path: String, _ key: String, _ query: [(String, String?)] = [], limit: Int, offset: Int = 0
     ) async throws -> [JSONValue] {
@@ -84,9 +85,9 @@ struct StoreLink: Sendable {
         var cursor = ""
         while rows.count < limit {
             let wanted = min(limit - rows.count, Self.pageRowsMax)
-            // Only the first page can begin with a cursor.
-            let place: (String, String?) = offset > 0 ? ("offset", "\(offset + rows.count)") : ("cursor", cursor)
-            let page = try await get(path, query + [("limit", "\(wanted)"), place])
+            // Cursor paging must start at the first row, so a request with an offset pages by offset.
+            let position: (String, String?) = offset > 0 ? ("offset", "\(offset + rows.count)") : ("cursor", cursor)
+            let page = try await get(path, query + [("limit", "\(wanted)"), position])
             rows += page.rows(key)
             cursor = page.string("next")
             if page.rows(key).count < wanted || (offset == 0 && cursor.isEmpty) { break }
@@ -98,13 +99,14 @@ struct StoreLink: Sendable {
         try await rows("/api/v1/memories", "memories", [("namespace", namespace), ("tier", tier)], limit: limit)
     }
 
-    /// Takes in whole rows, with their own ids, times and sources. A memory of the same title is replaced, and archived.
-    func take(_ export: JSONValue) async throws -> Importer.Report {
-        try await node?.reach(until: .now + Self.startTime)
+    /// Imports complete rows with their ids, timestamps and sources. A memory with the same title is replaced and
+    /// archived.
+    func importRows(_ export: JSONValue) async throws -> Importer.Report {
+        try await node?.reach(until: .now + Self.startTimeout)
         return try await Importer(endpoints, onConflict: "replace", options: options).run(export: export)
     }
 
-    /// Calls a tool of MCP, for what has no route.
+    /// Calls an MCP tool, for operations that have no HTTP route.
     func tool(_ name: String, _ arguments: JSONValue) async throws -> JSONValue {
         let parameters: JSONValue = ["arguments": arguments, "name": .string("memory_" + name)]
         let reply = try await send(
@@ -127,15 +129,15 @@ struct StoreLink: Sendable {
     private func response(to request: ClientRequest) async throws -> HTTPResponse {
         do { return try await client.send(request).response } catch {
             guard let node, !Task.isCancelled else { throw error }
-            try await node.reach(until: .now + Self.startTime)
+            try await node.reach(until: .now + Self.startTimeout)
             return try await client.send(request).response
         }
     }
 
-    /// Scripts know the verdicts of policies without `Error:` in front.
+    /// Converts an error response. Policy denials are printed without the `Error:` prefix, as scripts expect.
     private static func failure(_ status: Int, _ text: String) -> any Error {
         let beginnings = ["store", "delete", "promote"].map { "\($0) denied by " } + ["approve rejected"]
         return beginnings.contains(where: text.hasPrefix)
-            ? CommandFailure(text.escapedLine) : Refused(status: status, description: text.escapedLine)
+            ? CommandFailure(text.escapedLine) : ErrorResponse(status: status, description: text.escapedLine)
     }
 }

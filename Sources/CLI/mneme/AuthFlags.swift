@@ -7,15 +7,16 @@ import Operations
 import Posix
 import Server
 
-/// The flags of `mneme serve` that say who is let in, and the files and spans of time that commands about keys take.
-struct KeyFlags: ParsableArguments {
-    @Flag(help: "Refuse to start open, and never serve a caller without a key.")
+/// The authentication flags of `mneme serve`.
+struct AuthFlags: ParsableArguments {
+    @Flag(help: "Require an API key from every caller, and refuse to start without authentication.")
     var requireKeys = false
-    @Option(help: ArgumentHelp("File with one key that may do everything, as api_key of v0.6.3.", valueName: "file"))
+    @Option(
+        help: ArgumentHelp("File with one key that has all permissions, like api_key in v0.6.3.", valueName: "file"))
     var apiKeyFile: String?
     @Option(
         help: ArgumentHelp(
-            "IP addresses or certificate fingerprints of stores that may sync without a key.", valueName: "a,b"))
+            "IP addresses or certificate fingerprints of peers that may sync without a key.", valueName: "a,b"))
     var syncFrom: [String] = []
 
     func options() throws -> DoorOptions {
@@ -25,7 +26,7 @@ struct KeyFlags: ParsableArguments {
     func sharedKey() throws -> String? {
         if let apiKeyFile { return try Self.checked(KeyFile.text(apiKeyFile), in: "--api-key-file \(apiKeyFile)") }
         let former = FormerSettings(
-            ProcessInfo.processInfo.environment, isCalledByFormerName: Mneme.isCalledByFormerName)
+            ProcessInfo.processInfo.environment, isCalledByFormerName: Mneme.isCalledAsAIMemory)
         if let path = former.unreadablePath {
             throw ToolError("cannot read \(path), which may hold an api_key; AI_MEMORY_NO_CONFIG=1 starts without it")
         }
@@ -45,8 +46,9 @@ struct KeyFlags: ParsableArguments {
     }
 }
 
+/// Reads keys and certificates from files.
 enum KeyFile {
-    /// The text without a byte order mark and the blanks around it.
+    /// Returns the file's text without a byte-order mark or surrounding whitespace.
     static func text(_ path: String) throws -> String {
         do {
             let data = try FileHandle(forReadingFrom: URL(fileURLWithPath: path)).readToEnd() ?? Data()
@@ -56,7 +58,7 @@ enum KeyFile {
         }
     }
 
-    /// The bytes of the first PEM block with this label.
+    /// Returns the bytes of the first PEM block with this label.
     static func block(_ label: String, in text: String) -> [UInt8]? {
         guard let begin = text.range(of: "-----BEGIN \(label)-----"),
             let end = text[begin.upperBound...].range(of: "-----END")
@@ -67,6 +69,7 @@ enum KeyFile {
     }
 }
 
+/// Parses durations such as `10m` or `90d`.
 enum TimeSpan {
     static func seconds(_ text: String) throws -> Int64 {
         let units: [Character: Int64] = ["s": 1, "m": 60, "h": 3_600, "d": 86_400]
@@ -82,7 +85,7 @@ extension String {
 }
 
 extension JSONValue {
-    /// A field as a cell of a table. Names are the callers' own, and must not be able to forge a line.
+    /// Formats a field as a table cell. Strings with control characters are quoted, so that they cannot forge a row.
     func cell(_ name: String) -> String {
         guard let value = self[name], !value.isNull else { return "-" }
         return value.stringValue.flatMap { $0.utf8.contains { $0 < 0x20 } ? nil : $0 } ?? value.text

@@ -1,5 +1,4 @@
 import APICodec
-/// What a handler gets: its arguments, the way to its store, and the ways to answer.
 import Client
 import ClusterTools
 import Foundation
@@ -8,21 +7,20 @@ import MCPRelay
 import Posix
 import TextFormats
 
-struct Call: Sendable {
-    static let tiers = ["short", "mid", "long"]
-
+/// One run of a table-driven command: its parsed arguments, access to its store, and its output.
+struct Invocation: Sendable {
     let arguments: Arguments
     let settings: FormerSettings
-    let surroundings: Surroundings
+    let host: HostContext
     let environment: [String: String]
 
     // MARK: Arguments
 
     subscript(name: String) -> String? { arguments[name] }
-    /// For a parameter that is required or has a default.
+    /// Returns the value of a parameter that is required or has a default.
     func text(_ name: String) -> String { arguments[name] ?? "" }
     func flag(_ name: String) -> Bool { arguments.isGiven(name) }
-    /// A count that is too large to hold means all.
+    /// Returns an integer value. A count that overflows is treated as unlimited.
     func integer(_ name: String) -> Int? { arguments[name].map { Int($0) ?? .max } }
     func count(_ name: String) -> Int { integer(name) ?? 0 }
 
@@ -32,25 +30,13 @@ struct Call: Sendable {
         return number
     }
 
-    /// The parts of a comma list, without blanks around them and without empty ones.
+    /// Splits a comma-separated list, trimming whitespace and dropping empty items.
     func list(_ name: String) -> [String]? {
         arguments[name]?.split(separator: ",").map { WrittenText.trimmed(String($0)) }.filter { !$0.isEmpty }
     }
 
-    func checkedTier() throws(ToolError) -> String {
-        guard Self.tiers.contains(text("tier")) else {
-            throw ToolError("invalid tier: \(text("tier")) (use short, mid, long)")
-        }
-        return text("tier")
-    }
-
-    /// v0.6.3 takes an unknown tier for none.
-    var knownTier: String? {
-        guard let tier = arguments["tier"] else { return nil }
-        if Self.tiers.contains(tier) { return tier }
-        Console.error("warning: unknown tier '\(tier)' is ignored (use short, mid, long)")
-        return nil
-    }
+    func checkedTier() throws(ToolError) -> String { try MemoryInput.validTier(text("tier")) }
+    var knownTier: String? { MemoryInput.knownTier(arguments["tier"]) }
 
     var namedAgent: String? {
         [arguments["agent-id"], environment["AI_MEMORY_AGENT_ID"]].compactMap { $0 }.first { !$0.isEmpty }
@@ -58,47 +44,49 @@ struct Call: Sendable {
 
     // MARK: The store
 
-    /// A variable that somebody has set for the cluster must not turn `--db scratch.db forget` against it. For `mcp` the
-    /// two together mean an import into the cluster.
+    /// Whether the command addresses a cluster. `--db` overrides `MNEME_ENDPOINTS`, so that `--db scratch.db forget`
+    /// never reaches the cluster by accident. The exception is `mcp`, where both together mean an import into the
+    /// cluster.
     var namesCluster: Bool {
-        let namesFile = surroundings.isCalledByFormerName && arguments["db"] != nil
+        let namesFile = host.isCalledAsAIMemory && arguments["db"] != nil
         if namesFile, arguments.route.command.name != "mcp" { return flag("endpoints") }
         return flag("endpoints") || environment["MNEME_ENDPOINTS"]?.isEmpty == false
     }
-    var usesDatabase: Bool { surroundings.isCalledByFormerName && !namesCluster }
+    var usesDatabase: Bool { host.isCalledAsAIMemory && !namesCluster }
     var databasePath: String { settings.database(flag: arguments["db"]) ?? "" }
 
     func database(at path: String? = nil) throws(ToolError) -> Database {
-        try Database(path ?? databasePath, settings: NodeSettings(settings), personal: surroundings.personal)
+        try Database(path ?? databasePath, settings: NodeSettings(settings), personal: host.personal)
     }
 
-    /// Starts the node if that is needed.
-    /// - Parameter agentID: nil acts as the agent that was named, or as one that is made up.
-    func store(as agentID: String? = nil) async throws -> StoreLink {
+    /// Connects to the store, starting its node if necessary.
+    /// - Parameter agentID: nil uses the agent given by the user, or a generated id.
+    func store(as agentID: String? = nil) async throws -> StoreClient {
         let agent = try CallerIdentity.agentID(flag: agentID ?? arguments["agent-id"])
         guard !usesDatabase else { return try await link(to: database(), as: agent) }
-        // An option that the command has itself means something else.
+        // A command's own option of the same name, such as `--api-key` of `sync-daemon`, is not a connection option.
         let own = arguments.route.command.parameters.map(\.name)
         let names = Program.connection.map(\.name).filter { !own.contains($0) }
-        var (endpoints, options) = try await surroundings.connect(
+        var (endpoints, options) = try await host.connect(
             names.compactMap { name in arguments[name].map { "--\(name)=\($0)" } })
         options.agentID = agent
-        return StoreLink(endpoints: endpoints, options: options)
+        return StoreClient(endpoints: endpoints, options: options)
     }
 
-    func link(to database: Database, as agentID: String) async throws -> StoreLink {
+    func link(to database: Database, as agentID: String) async throws -> StoreClient {
         var options = ClientOptions(agentID: agentID)
-        // `ai-memory serve` may be the node of the database, and asks everybody for this key.
+        // The database's node may be `ai-memory serve`, which requires this key from every caller.
         options.apiKey = settings.apiKey ?? options.apiKey
-        // The export of a large store is one call, and a script of v0.6.3 has no way to ask for more time.
+        // Exporting a large store is a single request, and scripts written for v0.6.3 do not set a timeout.
         options.callTimeoutMilliseconds = Int64((integer("timeout") ?? 300).clamped(1...3_600)) * 1_000
         var database = database
         database.isForAgent = arguments.route.command.name == "mcp"
         return try await database.open(options)
     }
 
-    /// The store without what has expired. A cluster collects by itself, but the node of a database seldom lives so long.
-    func collectedStore() async throws -> StoreLink {
+    /// Connects to the store and removes expired memories. A cluster does that periodically, but a database's node
+    /// rarely runs long enough.
+    func collectedStore() async throws -> StoreClient {
         let store = try await store()
         if usesDatabase, try await store.send("POST", "/api/v1/gc", ["dry_run": true]).integer("would_delete") > 0 {
             try await store.send("POST", "/api/v1/gc")
@@ -106,31 +94,59 @@ struct Call: Sendable {
         return store
     }
 
-    // MARK: Answers
+    // MARK: Short ids
+
+    /// Expands an abbreviated memory id. `ai-memory` requires full ids where v0.6.3 does, so there it expands nothing.
+    func memoryID(_ id: String, in store: StoreClient) async throws -> String {
+        try await expanding(id) { try await store.find(id)?["memory"]?.string("id") ?? id }
+    }
+
+    /// Expands the `id` argument among the rows of a list route, for items that the API cannot look up by prefix.
+    /// - Parameter isFullID: recognizes a full id that is not in the list, which is then not expanded.
+    func listedID(
+        in store: StoreClient, _ path: String, _ key: String, _ query: [(String, String?)] = [],
+        isFullID: (String) async throws -> Bool = { _ in false }
+    ) async throws -> String {
+        try await expanding(text("id")) {
+            if try await isFullID(text("id")) { return text("id") }
+            let rows = try await store.rows(path, key, query, limit: .max)
+            return try MemoryInput.expand(text("id"), among: rows.map { $0.string("id") })
+        }
+    }
+
+    private func expanding(_ id: String, lookUp: () async throws -> String) async throws -> String {
+        guard !host.isCalledAsAIMemory, MemoryInput.mayBePrefix(id) else { return id }
+        do { return try await lookUp() } catch let refused as ErrorResponse where refused.status == 403 {
+            // A key may be allowed to act on an item without being allowed to read it.
+            return id
+        }
+    }
+
+    // MARK: Output
 
     var wantsJSON: Bool { flag("json") }
 
     /// Prints one line.
     func print(_ text: String) { print(block: text.escapedLine) }
     func print(lines: [String]) { print(block: lines.map(\.escapedLine).joined(separator: "\n")) }
-    /// Prints a text whose line feeds are its own, such as a table or indented JSON.
+    /// Prints multi-line text, such as a table or indented JSON.
     func print(block text: String) { Console.write(text + "\n") }
-    /// Prints a text with colours, in which everything quoted is escaped already.
+    /// Prints text with colour codes. The caller must already have escaped any user data in it.
     func print(styled text: String) { Console.write(styled: text + "\n") }
 
-    func answer(_ json: JSONValue, or text: @autoclosure () -> String) { print(wantsJSON ? json.text : text()) }
-    func answer(_ json: JSONValue, lines: @autoclosure () -> [String]) {
+    func report(_ json: JSONValue, or text: @autoclosure () -> String) { print(wantsJSON ? json.text : text()) }
+    func report(_ json: JSONValue, lines: @autoclosure () -> [String]) {
         print(lines: wantsJSON ? [json.text] : lines())
     }
-    func answer(_ json: JSONValue, block: @autoclosure () -> String) { print(block: wantsJSON ? json.text : block()) }
-    func answer(_ json: JSONValue, styled: @autoclosure () -> String) {
+    func report(_ json: JSONValue, block: @autoclosure () -> String) { print(block: wantsJSON ? json.text : block()) }
+    func report(_ json: JSONValue, styled: @autoclosure () -> String) {
         if wantsJSON { print(json.text) } else { print(styled: styled()) }
     }
 
-    /// A table, if a person looks at `mneme`. Scripts, and everybody who calls `ai-memory`, get nil.
+    /// Formats rows as a table if `mneme` is printing to a terminal. Returns nil for scripts and for `ai-memory`.
     /// - Parameter whole: see `Terminal.table`.
     func table(_ rows: [JSONValue], _ fields: KeyValuePairs<String, String>, whole: [String] = []) -> String? {
-        guard !surroundings.isCalledByFormerName, let columns = Terminal.columns, !rows.isEmpty else { return nil }
+        guard !host.isCalledAsAIMemory, let columns = Terminal.columns, !rows.isEmpty else { return nil }
         let cells = rows.map { row in
             fields.map { row[$0.value]?.stringValue?.escapedLine ?? row[$0.value]?.text ?? "" }
         }
@@ -139,13 +155,13 @@ struct Call: Sendable {
 }
 
 extension JSONValue {
-    /// Members of a node's answer. One that is absent reads as empty.
+    /// Reads a field of a response. A missing field reads as empty.
     func string(_ key: String) -> String { self[key]?.stringValue ?? "" }
     func integer(_ key: String) -> Int { self[key]?.integerValue ?? 0 }
     func rows(_ key: String) -> [JSONValue] { self[key]?.arrayValue ?? [] }
     func texts(_ key: String) -> [String] { rows(key).compactMap(\.stringValue) }
 
-    /// The object with these members alone.
+    /// Returns an object with only these fields.
     func keeping(_ keys: String...) -> JSONValue { keys.reduce([:]) { $0.adding($1, self[$1]) } }
 
     func removing(_ key: String) -> JSONValue {
@@ -154,14 +170,14 @@ extension JSONValue {
         return .object(object)
     }
 
-    /// An object of the members that have a value.
+    /// Builds an object from the fields that are not nil.
     static func present(_ members: KeyValuePairs<String, JSONValue?>) -> JSONValue {
         members.reduce([:]) { $0.adding($1.key, $1.value) }
     }
 
     static func optional(_ text: String?) -> JSONValue? { text.map { .string($0) } }
 
-    /// One line of JSON with the members in this order, and all others behind them.
+    /// Returns one line of JSON with these fields first, in this order, followed by all others.
     func text(inOrder keys: [String]) -> String {
         let others = objectValue?.members.map(\.key).filter { !keys.contains($0) } ?? []
         let members = (keys + others).compactMap { key in self[key].map { "\(JSONValue.string(key).text):\($0.text)" } }
@@ -174,8 +190,8 @@ extension Comparable {
 }
 
 extension String {
-    /// At most so many bytes, and never a part of a character.
-    func cut(toBytes bytesMax: Int) -> String {
+    /// Truncates to at most `bytesMax` bytes, at a character boundary.
+    package func cut(toBytes bytesMax: Int) -> String {
         var bytes = 0
         return String(
             prefix { character in
@@ -188,6 +204,6 @@ extension String {
 enum Now {
     static var seconds: Int64 { Int64(Date().timeIntervalSince1970) }
     static var text: String { Timestamp.text(nanoseconds: Int64(Date().timeIntervalSince1970 * 1e6) * 1_000) }
-    /// As it stands in the names of files: `2026-03-09T101500Z`.
+    /// The time in the format used in file names: `2026-03-09T101500Z`.
     static var stamp: String { text.prefix(19).filter { $0 != ":" } + "Z" }
 }

@@ -1,0 +1,54 @@
+import Client
+import JSON
+
+/// Prints the text results of the memory commands, which are the same for `mneme` and `ai-memory`.
+///
+/// Scripts parse these lines, so their format is that of v0.6.3. "Nothing found" goes to standard error.
+public enum MemoryOutput {
+    /// Prints the result of `store`, and warns about `similarCount` possible contradictions.
+    public static func stored(id: String, tier: String, namespace: String, similarCount: Int) {
+        write(["stored: \(id) [\(tier)] (ns=\(namespace))"])
+        guard similarCount > 0 else { return }
+        Console.error("warning: \(similarCount) similar memories found in same namespace (potential contradictions)")
+    }
+
+    /// Prints the result of `get`: the memory, then its links.
+    public static func memory(_ memory: MemoryRecord, links: [JSONValue]) {
+        Console.write(FieldOrderJSON.text(memory) + "\n")
+        if !links.isEmpty { write(["", "links:"] + links.map { "  " + arrow($0) }) }
+    }
+
+    /// Formats a link as `source --[relation]--> target`.
+    public static func arrow(_ link: JSONValue) -> String {
+        func field(_ name: String) -> String { link[name]?.stringValue ?? "" }
+        return "\(field("source_id")) --[\(field("relation"))]--> \(field("target_id"))"
+    }
+
+    /// Prints the result of `list`.
+    public static func listed(_ memories: [MemoryRecord]) {
+        rows(memories, unit: "memory(ies)", ifEmpty: "no memories stored")
+    }
+
+    /// Prints the result of `search`.
+    public static func found(_ memories: [MemoryRecord], query: String) {
+        rows(memories, unit: "result(s)", ifEmpty: "no results for: \(query)")
+    }
+
+    /// Prints the result of `recall`, with the score breakdown of each hit that has one.
+    public static func recalled(_ memories: [MemoryRecord], context: String, mode: String) {
+        guard !memories.isEmpty else { return Console.error("no memories found for: \(context)") }
+        let text = MemoryText.current
+        for memory in memories {
+            Console.write(styled: text.recallLines(memory) + "\n")
+            write((memory.fields["explain"].map { ["  " + $0.text] } ?? []) + [""])
+        }
+        write(["\(memories.count) memory(ies) recalled [\(mode)]"])
+    }
+
+    private static func rows(_ memories: [MemoryRecord], unit: String, ifEmpty message: String) {
+        guard !memories.isEmpty else { return Console.error(message) }
+        write(memories.map(MemoryText.current.line) + ["", "\(memories.count) \(unit)"])
+    }
+
+    private static func write(_ lines: [String]) { Console.write(lines.map { $0.escapedLine + "\n" }.joined()) }
+}

@@ -1,0 +1,96 @@
+import ArgumentParser
+import ClusterTools
+
+/// Finds the command that a command line names, before ArgumentParser parses it.
+///
+/// This adds two things that ArgumentParser lacks: common options may precede any command name, as in
+/// `mneme --json model list`, and a mistyped command gets a suggestion.
+struct CommandRoute {
+    private static let commonOptions = ["--endpoints", "--agent-id", "--timeout", "--api-key", "--db", "--certs"]
+
+    private var command: any ParsableCommand.Type = Mneme.self
+    private var path: [String] = []
+    private var common: [String] = []
+    private var rest: ArraySlice<String>
+    private var asksForHelp = false
+
+    init(_ words: [String]) {
+        rest = words[...]
+        while let word = rest.first, !command.subcommandNames.isEmpty {
+            var count = 1
+            if let next = command.subcommand(named: word) {
+                command = next
+                path.append(word)
+            } else if word == "help", path.isEmpty, !asksForHelp {
+                asksForHelp = true
+            } else if word == "--json" || Self.commonOptions.contains(where: { word.hasPrefix($0 + "=") }) {
+                common.append(word)
+            } else if Self.commonOptions.contains(word), rest.count >= 2 {
+                count = 2
+                common += rest.prefix(count)
+            } else {
+                break
+            }
+            rest = rest.dropFirst(count)
+        }
+    }
+
+    /// Parses the command line, with the common options moved after the command names.
+    func parse() throws -> any ParsableCommand {
+        let mistake = unknownCommand
+        // After a command with a default subcommand the word may be an argument, as in `mneme backup FILE`.
+        if let mistake, command.configuration.defaultSubcommand == nil { throw mistake }
+        do { return try Mneme.parseAsRoot((asksForHelp ? ["help"] + path : path + common) + rest) } catch {
+            throw mistake ?? error
+        }
+    }
+
+    private var unknownCommand: UsageError? {
+        guard let word = rest.first, !word.hasPrefix("-"), word != "help", !command.subcommandNames.isEmpty else {
+            return nil
+        }
+        var candidates = Mneme.paths(endingIn: word)
+        if let nearest = Spelling.nearest(to: word, in: command.subcommandNames) {
+            candidates = [path + [nearest]] + (path.isEmpty ? candidates : [])
+        } else if command.configuration.defaultSubcommand != nil {
+            return nil
+        }
+        let names = candidates.map { "'mneme \($0.joined(separator: " "))'" }.joined(separator: " or ")
+        let suggestion = names.isEmpty ? "" : "; did you mean \(names)?"
+        return UsageError(path: path, message: "unrecognized subcommand '\(word)'" + suggestion)
+    }
+}
+
+/// A usage error that was found outside ArgumentParser, formatted like those that ArgumentParser reports.
+struct UsageError: Error {
+    let path: [String]
+    let message: String
+
+    var text: String {
+        var command: any ParsableCommand.Type = Mneme.self
+        for name in path { command = command.subcommand(named: name) ?? command }
+        return """
+            Error: \(message)
+            Usage: \(Mneme.usageString(for: command))
+              See '\((["mneme"] + path).joined(separator: " ")) --help' for more information.
+            """
+    }
+}
+
+extension ParsableCommand {
+    static var subcommandNames: [String] { configuration.subcommands.map { $0._commandName } }
+
+    fileprivate static func subcommand(named name: String) -> (any ParsableCommand.Type)? {
+        configuration.subcommands.first { $0._commandName == name }
+    }
+
+    /// The paths of all visible commands below this one that are called `name`.
+    fileprivate static func paths(endingIn name: String) -> [[String]] {
+        var paths: [[String]] = []
+        for child in configuration.subcommands where child.configuration.shouldDisplay {
+            if child._commandName == name { paths.append([name]) }
+            paths += child.paths(endingIn: name).map { [child._commandName] + $0 }
+        }
+        return paths
+    }
+}

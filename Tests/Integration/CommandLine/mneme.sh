@@ -1,0 +1,87 @@
+# The command line under the name mneme: help, completion, suggestions, unquoted text and short ids.
+
+test_mneme_help() {
+    is $'MEMORY SUBCOMMANDS:\nDEVELOPER SUBCOMMANDS:' sed -n '1p;$p' <(mneme --help | grep 'SUBCOMMANDS:$')
+    is '' grep_or_nothing '^ {20}' <(mneme --help)
+    has '^  -T, --title <title> +New title' mneme update --help
+    has '^  --older-than-days ' mneme help archive purge
+    has '^  --endpoints ' mneme --json pending list -h
+    is "$(mneme --version)" mneme gc --version
+    SOURCE_DATE_EPOCH=0 "$here/../../../packaging/manual" "$root/bin/mneme" man
+    has 'older\\-than\\-days' cat man/mneme-archive-purge.1
+    for shell in bash zsh fish; do has 'older-than-days' mneme completions $shell; done
+    ends 2 csh mneme completions csh
+    # Every command that ai-memory has, except man, is a command of mneme too.
+    is man comm -23 <(ai-memory --help | grep -oP '^  \K[a-z][a-z-]+' | sort) <(mneme --help | grep -oP '^  \K[a-z-]+' | sort)
+}
+
+grep_or_nothing() { grep -E "$@" || true; }
+
+test_mneme_reference_pages_are_current() {
+    "$here/../../../scripts/cli-reference" --check "$root/bin/mneme"
+}
+
+test_mneme_usage_errors() {
+    ends 2 "did you mean 'mneme recall'\?" mneme recal deploy
+    ends 2 "did you mean .*'mneme cluster status'" mneme status
+    ends 2 "did you mean 'mneme cluster status'\?" mneme --json cluster stats
+    ends 2 "did you mean 'mneme mcp install'\?" mneme mcp instal --client claude
+    ends 2 "did you mean 'list'\?" mneme archive lst
+    ends 2 "^Error: unrecognized subcommand 'xyzzy'$" mneme xyzzy
+    ends 2 '^Usage: mneme link <source-id> <target-id>' mneme link one
+    ends 2 'a subcommand is required: list, approve, reject' mneme pending
+    ends 2 'give the text to store' mneme store -T title
+    ends 2 "unexpected argument 'day'" mneme store -T Deploy day -c Tuesday
+    ends 2 'Missing expected argument' mneme recall
+    has '^\{"models":' mneme --json model list
+    has '^\{"models":' mneme model --json list
+}
+
+test_mneme_unquoted_text() {
+    serve ai-memory.db
+    export MNEME_ENDPOINTS=$url
+    mneme store 'We deploy on Tuesdays'
+    mneme store We deploy on Tuesdays
+    holds '[.memories[] | [.title, .content]] == [["We deploy on Tuesdays", "We deploy on Tuesdays"]]' list
+    has '^1 memory\(ies\) recalled' mneme recall when do we deploy
+    has '^1 result' mneme search deploy --limit 5 tuesdays
+    ends 0 '^no results for: deploy fridays$' mneme search deploy fridays
+
+    # Texts with the same beginning, and a text that equals another memory's title, all stay separate.
+    long=$(printf 'wörd %.0s' {1..200})
+    for text in "$long one" "$long two" "$long one" $'a\nb' 'a b'; do mneme store -n same "$text"; done
+    mneme store -n same -T Lunch -c 'at noon'
+    echo -n Lunch | mneme store -n same -
+    holds '.count == 6 and any(.memories[]; .title == "Lunch" and .content == "at noon")' list -n same
+    ends 1 'content cannot be empty' mneme store ' '
+
+    id=$(mneme store x | cut -d' ' -f2)
+    for title in -dash -- --help ---; do is "updated: $id [$title]" mneme update "$id" -T "$title" -p7 -n=other; done
+}
+
+test_mneme_short_ids() {
+    serve ai-memory.db
+    export MNEME_ENDPOINTS=$url
+    a=$(put a 1) b=$(put b 2)
+    is "linked: $a --[related_to]--> $b" mneme link "${a:0:8}" "${b:0:8}"
+    ends 1 'not found' ai-memory link "${a:0:8}" "${b:0:8}"
+    is "resolved: $a supersedes $b" mneme resolve "${a:0:8}" "${b:0:8}"
+    has '^consolidated 2 ' mneme consolidate "${a:0:8},${b:0:8}" -T both -s summary
+    ends 1 '^not found in archive' ai-memory archive restore "${a:0:8}"
+    is "restored: ${a:0:8}" mneme archive restore "${a:0:8}"
+    echo "rm ${a:0:8}" | has '^  deleted$' mneme shell
+    has "$a" mneme audit --id "${a:0:8}"
+
+    api namespaces/held/standard -d '{"governance":{"write":"approve","delete":"owner","approver":"human"}}'
+    first=$(mneme --json store -n held one | jq -r .pending_id) second=$(mneme --json store -n held two | jq -r .pending_id)
+    is "approved + executed: $first (by ada)" mneme --agent-id ada pending approve "${first:0:8}"
+    is "rejected: $second (by ada)" mneme pending --agent-id ada reject "${second:0:8}"
+
+    mneme export | jq '.links = [] | .memories = [.memories[0] + (("note-1", "note-10", "note-2") | {id: ., title: ., namespace: "notes"})]' > notes.json
+    mneme import notes.json
+    ends 1 "ambiguous ID prefix 'note': 3 matches" mneme link note note-2
+    mneme forget -n notes
+    ends 1 "ambiguous ID prefix 'note': 3 matches" mneme archive restore note
+    is 'restored: note-1' mneme archive restore note-1
+    ends 1 '^not found in archive: note-1$' mneme archive restore note-1
+}
