@@ -16,7 +16,7 @@ import Testing
     }
 
     @Test func `each of the 33 commands of ai-memory is documented and used by a shell test`() throws {
-        let manual = try String(contentsOfFile: Self.root + "/docs/reference/ai-memory-cli.md", encoding: .utf8)
+        let manual = try String(contentsOfFile: Self.root + "/docs/internals/test-coverage.md", encoding: .utf8)
         let scripts = try ["databases", "memories", "program"].map {
             try String(contentsOfFile: Self.root + "/Tests/Integration/CommandLine/\($0).sh", encoding: .utf8)
         }.joined()
