@@ -8,7 +8,7 @@ import Testing
 @testable import StateMachine
 @testable import TestSupport
 
-/// Every route, tool and stream in the table of docs/security.md is asked with every kind of key.
+/// Every route, tool and stream in the table of docs/reference/permissions.md is asked with every kind of key.
 struct DoorTableTests {
     struct Door: CustomTestStringConvertible {
         var name: String
@@ -19,7 +19,7 @@ struct DoorTableTests {
 
     static func doors() throws -> [Door] {
         let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent().path
-        let page = try String(contentsOfFile: folder + "/../../../docs/security.md", encoding: .utf8)
+        let page = try String(contentsOfFile: folder + "/../../../docs/reference/permissions.md", encoding: .utf8)
         return (page.splitOnce("| route | MCP |")?.after ?? "").split(separator: "\n").dropFirst(2).flatMap {
             line -> [Door] in
             let cells = line.components(separatedBy: "|")
