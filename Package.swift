@@ -289,16 +289,17 @@ let tests: [Target] = [
         dependencies: ["HTTPServer", "JSON", "Server", "TestCertificates", "TestSupport", "TLS", nioCore, nioPosix]),
     .testTarget(
         name: "HarnessTests", dependencies: ["Client", "Harness", "HistoryCheckers", "JSON", nioCore, nioPosix]),
-    .testTarget(name: "HistoryCheckersTests", dependencies: ["HistoryCheckers", "JSON"]),
+    .testTarget(name: "HistoryCheckersTests", dependencies: ["HistoryCheckers", "JSON", "SimulationCheckers"]),
     .testTarget(name: "JSONTests", dependencies: ["JSON"]),
     .testTarget(name: "LegacyPeerTests", dependencies: ["JSON", "LegacyPeer"]),
-    .testTarget(name: "LegacySyncTests"),
+    .testTarget(name: "LegacySyncTests", dependencies: ["LegacySync"]),
     .testTarget(name: "MCPRelayTests", dependencies: ["ClusterTools", "Harness", "JSON", "MCPRelay", "Posix"]),
     .testTarget(
         name: "MCPTests", dependencies: ["API", "Harness", "HTTPServer", "JSON", "MCP", "Operations", "TestSupport"]),
-    .testTarget(name: "MnemeCryptoTests"),
+    .testTarget(name: "MnemeCryptoTests", dependencies: ["MnemeCrypto", "TextFormats"]),
     .testTarget(
-        name: "MnemeHTTPClientTests", dependencies: ["Client", "MnemeHTTPClient", "TestSupport", nioCore, nioPosix]),
+        name: "MnemeHTTPClientTests",
+        dependencies: ["Client", "MnemeHTTPClient", "RaftCore", "TestSupport", nioCore, nioEmbedded, nioPosix]),
     .testTarget(
         name: "ModelHubTests",
         dependencies: ["ClusterTools", "Embedding", "ModelHub", "Posix", "StateMachine", "TestSupport", "TextFormats"]),

@@ -241,7 +241,6 @@ struct ConditionTests {
                 + "Retrying with the same Idempotency-Key is safe.", false
         ),
         (.tooLarge(bytes: 9, bytesMax: 8), 413, "the command is 9 bytes, the limit for one command is 8 bytes", false),
-        (.notBuilt("this"), 501, "this is not built in this version", false),
         (.storage("sqlite says no"), 500, "internal server error", false),
     ]
 

@@ -121,7 +121,7 @@ struct TraceTests {
         let client = MemoryClient(endpoints: [.default])
         let bytes = try await TraceHeaders.$current.withValue(TraceHeaders(parent: Self.parent + "\r\n", state: "a=é"))
         {
-            try await client.encoded(ClientRequest(method: "GET", target: "/"), for: .default)
+            try await client.prepared(ClientRequest(method: "GET", target: "/"), for: .default).encoded
         }
         let head = String(decoding: bytes.readableBytesView, as: UTF8.self)
         #expect(head.contains("\r\ntraceparent: \(Self.parent)\r\n") && !head.contains("tracestate"))

@@ -1,6 +1,8 @@
 import JSON
+import MnemeCrypto
 import RaftCore
 import Testing
+import TextFormats
 
 @testable import BackupFormat
 
@@ -13,12 +15,10 @@ struct BackupFileTests {
 
         init(stateBytes: Int) throws {
             state = (0..<stateBytes).map { UInt8(truncatingIfNeeded: $0 &* 31) }
-            let hash = try RunningSHA256()
-            try hash.add(state[...])
             (manifest.clusterName, manifest.createdSeconds, manifest.index) = ("prod \"ü\"", 1_800_000_000, 42)
-            (manifest.stateBytes, manifest.stateSHA256) = (stateBytes, try hash.finish())
+            (manifest.stateBytes, manifest.stateSHA256) = (stateBytes, hexadecimal(SHA256Digest.of(state)))
             manifest.tables = [.init(name: "memories", rows: 3, digest: "00ff")]
-            let frame = try BackupFrame(manifest)
+            let frame = BackupFrame(manifest)
             bytes = frame.head + state + frame.tail
         }
     }
@@ -27,7 +27,7 @@ struct BackupFileTests {
     private func decode(
         _ bytes: some Collection<UInt8>, pieceBytes: () -> Int = { .max }
     ) throws(BackupError) -> (manifest: BackupManifest, state: [UInt8]) {
-        var (decoder, rest, state) = (try BackupDecoder(), Array(bytes)[...], [UInt8]())
+        var (decoder, rest, state) = (BackupDecoder(), Array(bytes)[...], [UInt8]())
         while !rest.isEmpty {
             let piece = rest.prefix(pieceBytes())
             state += try decoder.take(piece)
@@ -72,7 +72,7 @@ struct BackupFileTests {
         func file(with name: String) throws -> [UInt8] {
             var document = sample.manifest.document
             document[name] = 2
-            let frame = try BackupFrame(sample.manifest, written: JSONValue.object(document).encoded())
+            let frame = BackupFrame(sample.manifest, written: JSONValue.object(document).encoded())
             return frame.head + sample.state + frame.tail
         }
         #expect(try decode(file(with: "novelty")).manifest == sample.manifest)

@@ -3,6 +3,8 @@ import ClusterTools
 import Drills
 import Testing
 
+@testable import TestSupport
+
 /// The verification behind demo and drills, against nodes that were made to lie.
 ///
 /// It has to notice every broken promise.

@@ -51,8 +51,8 @@ import Testing
 
     @Test func `a peer has one name, and one that is no base address is refused`() throws {
         #expect(try SyncPeer(parsing: "HTTP://Old:9077//").description == "http://old:9077")
-        #expect(try SyncPeer(parsing: "https://old/base").endpoint.port == 443)
-        #expect(try SyncPeer(parsing: "http://[::1]").endpoint.description == "[::1]:80")
+        #expect(try SyncPeer(parsing: "https://old/base").url.endpoint.port == 443)
+        #expect(try SyncPeer(parsing: "http://[::1]").url.endpoint.description == "[::1]:80")
         for (text, words) in [
             ("", "at least one --peers URL is required"), ("old:9077", "must begin with http"),
             ("http://a:1, http://A:1/", "duplicate peer URL in --peers: http://a:1"), ("http://a@b", "user name"),

@@ -16,8 +16,8 @@ struct HTTPConnectionTests {
             to: endpoint, on: MultiThreadedEventLoopGroup.singleton.next(), limits: limits
         ).get()
     }
-    private func get(_ target: String, _ endpoint: Endpoint) throws -> ByteBuffer {
-        try ClientRequest(method: "GET", target: target).encoded(for: endpoint)
+    private func get(_ target: String, _ endpoint: Endpoint) throws -> HTTPRequest {
+        try ClientRequest(method: "GET", target: target).prepared(for: endpoint)
     }
 
     @Test func `requests at the same time share one connection and get their own answers`() async throws {

@@ -13,7 +13,6 @@ import Testing
         found.append(try reader.links(of: "a").isEmpty)
         found.append(try reader.links(after: nil, limit: 9).isEmpty)
         found.append(try reader.link(key) == nil)
-        found.append(try !reader.hasLink(key))
         found.append(try reader.timeline(of: "a", since: now, until: now, limit: 9).isEmpty)
         found.append(
             try reader.walk(GraphQuery(sourceID: "a", depthMax: 2, validAt: now, allowedAgents: ["x"])).isEmpty)

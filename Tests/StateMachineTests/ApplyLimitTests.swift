@@ -17,14 +17,14 @@ import Testing
         whole.blob(StateDigest.initial)
         whole.fixed64(7)
         whole.fixed64(UInt64(bitPattern: 8))
-        var digest = try StateDigest()
+        var digest = StateDigest()
         for _ in 0..<2 {
-            try digest.begin(previous: StateDigest.initial, index: 7, logTimeNanoseconds: 8)
+            digest.begin(previous: StateDigest.initial, index: 7, logTimeNanoseconds: 8)
             for number in 0..<200 {
-                try digest.registerWritten(
+                digest.registerWritten(
                     key: "k\(number)", version: 1, value: [UInt8](repeating: UInt8(number), count: 2_000))
             }
-            let value = try digest.finish()
+            let value = digest.finish()
             if whole.bytes.count < 1_000 {
                 for number in 0..<200 {
                     whole.byte(StateDigest.Mark.registerWritten.rawValue)

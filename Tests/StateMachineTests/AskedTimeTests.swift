@@ -1,5 +1,7 @@
 import Testing
 
+import struct RaftCore.SplitMix64
+
 @testable import StateMachine
 
 /// Which times are read from questions and from memories, and which texts only look like times.
@@ -90,7 +92,7 @@ import Testing
     }
 
     @Test func `every day is found again in every form that it is written in`() {
-        var random = SeededGenerator(state: 30)
+        var random = SplitMix64(seed: 30)
         let names = "January February March April May June July August September October November December"
             .split(separator: " ")
         for _ in 0..<300 {
@@ -106,7 +108,7 @@ import Testing
     }
 
     @Test func `any jumble of time words is read without a crash, in order and within its tokens`() {
-        var random = SeededGenerator(state: 31)
+        var random = SplitMix64(seed: 31)
         let words =
             Self.examples.keys.sorted().flatMap { $0.split(separator: " ").map(String.init) }
             + ["0", "31", "9999", "99999999999999999999", "years", "did", "after", "to", "from", "é", "日", "\u{2028}"]

@@ -1,5 +1,7 @@
 import Testing
 
+import struct RaftCore.SplitMix64
+
 @testable import StateMachine
 
 /// Search and `compat` pass over rows by what is in memory of them, and answer as if they had scored them all.
@@ -25,7 +27,7 @@ import Testing
     /// Rows that were stored, changed and recalled; some are dated ahead, and many differ in nothing but their id.
     private static func store(_ seed: UInt64) throws -> TestStore {
         let test = try DefaultRecallTests.store()
-        var random = SeededGenerator(state: seed)
+        var random = SplitMix64(seed: seed)
         func pick<Value>(_ values: Value...) -> Value { values[Int.random(in: values.indices, using: &random)] }
         func text() -> String {
             (0..<pick(1, 1, 3, 20)).map { _ in pick("sea", "sea", "sea", "hill", "town", "港口", "x") }.joined(

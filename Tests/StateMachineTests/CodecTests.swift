@@ -1,5 +1,7 @@
 import Testing
 
+import struct RaftCore.SplitMix64
+
 @testable import StateMachine
 
 /// The bytes of commands and outcomes.
@@ -88,7 +90,7 @@ import Testing
     }
 
     @Test func `a hundred thousand damaged inputs are decoded to their own bytes or refused`() throws {
-        var random = SeededGenerator(state: 2026)
+        var random = SplitMix64(seed: 2026)
         let commands = CodecTests.commands.dropLast().map { CommandCodec.encode($0) }
         let outcomes = CodecTests.outcomes.map { OutcomeCodec.encode($0) }
         var accepted = 0
@@ -122,7 +124,7 @@ import Testing
         do { return try body() } catch { return nil }
     }
 
-    private static func damage(_ bytes: inout [UInt8], _ random: inout SeededGenerator) {
+    private static func damage(_ bytes: inout [UInt8], _ random: inout SplitMix64) {
         let position = Int.random(in: bytes.indices, using: &random)
         switch Int.random(in: 0..<4, using: &random) {
         case 0: bytes[position] = UInt8.random(in: 0...255, using: &random)

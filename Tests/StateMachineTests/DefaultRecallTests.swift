@@ -1,5 +1,7 @@
 import Testing
 
+import struct RaftCore.SplitMix64
+
 @testable import StateMachine
 
 /// The default ranking: words with their forms, meaning, neighbours, filters that act before anything is read.
@@ -196,7 +198,7 @@ import Testing
     /// Conditions drawn at random over rows drawn at random: what the indexes let pass and SQL checks is what SQL alone
     /// finds.
     @Test func `filters in memory keep back nothing that SQL lets pass`() throws {
-        var generator = SeededGenerator(state: 11)
+        var generator = SplitMix64(seed: 11)
         let test = try Self.store()
         let namespaces = ["a", "a/b", "a/b/c", "A/b", "d", "a-b"]
         let scopes = ["private", "team", "unit", "org", "collective", "odd"]

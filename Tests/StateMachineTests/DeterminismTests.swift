@@ -1,12 +1,14 @@
 import Testing
 
+import struct RaftCore.SplitMix64
+
 @testable import StateMachine
 
 /// The same log gives the same bytes, however it is cut into batches.
 @Suite struct DeterminismTests {
     /// A log in which commands meet: few titles, few ids, retries, conflicts, gaps of time that expire sessions.
     static func log(seed: UInt64, count: Int) -> [LogCommand] {
-        var random = SeededGenerator(state: seed)
+        var random = SplitMix64(seed: seed)
         var second: Int64 = 0
         return (1...count).map { index in
             second += Int64.random(in: -3...40, using: &random)
@@ -44,7 +46,7 @@ import Testing
     }
 
     private static func randomStore(
-        id: String, _ random: inout SeededGenerator, at second: Int64
+        id: String, _ random: inout SplitMix64, at second: Int64
     ) -> StoreCommand {
         storing(
             id, title: "title \(Int.random(in: 0..<9, using: &random))",
@@ -70,7 +72,7 @@ import Testing
         let expected = try reference.store.apply(log)
         let rows = try reference.dump()
         #expect(rows.count > 10)
-        var random = SeededGenerator(state: seed &+ 99)
+        var random = SplitMix64(seed: seed &+ 99)
         for largest in [1, 7, 50] {
             let other = try TestStore(options: DeterminismTests.options)
             var outcomes: [[UInt8]] = []

@@ -1,5 +1,7 @@
 import Testing
 
+import struct RaftCore.SplitMix64
+
 @testable import StateMachine
 
 /// `é` typed as one character and as two: one name, as it was first typed.
@@ -104,7 +106,7 @@ import Testing
 
     @Test func `names of many letters meet however each letter was composed`() throws {
         let test = try Self.store()
-        var random = SeededGenerator(state: 9)
+        var random = SplitMix64(seed: 9)
         let letters = [
             ("\u{E9}", "e\u{301}"), ("\u{FC}", "u\u{308}"), ("\u{AC00}", "\u{1100}\u{1161}"), ("a", "a"),
             ("\u{212B}", "A\u{30A}"),

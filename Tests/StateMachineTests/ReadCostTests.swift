@@ -1,5 +1,7 @@
 import Testing
 
+import struct RaftCore.SplitMix64
+
 @testable import StateMachine
 
 /// Reads whose cost must not follow the size of the store. Cost is counted in SQLite's instructions, not in time.
@@ -75,7 +77,7 @@ import Testing
     }
 
     @Test func `the first steps of a large level are those of the whole level in order`() {
-        var generator = SeededGenerator(state: 5)
+        var generator = SplitMix64(seed: 5)
         let level = (0..<500).map { number in
             GraphStep(
                 targetID: "t\(number)", relation: "related_to", createdAt: time(Int64(generator.next() % 4)), title: "",

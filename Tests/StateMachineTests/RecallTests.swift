@@ -3,6 +3,8 @@
 import Foundation
 import Testing
 
+import struct RaftCore.SplitMix64
+
 @testable import StateMachine
 
 /// BM25 and the keyword score, computed in plain Swift from the formulas of the contract.
@@ -62,7 +64,7 @@ private struct ReferenceRanking {
 
     private static func corpus(_ seed: UInt64) throws -> TestStore {
         let test = try TestStore()
-        var random = SeededGenerator(state: seed)
+        var random = SplitMix64(seed: seed)
         func words(_ count: Int) -> String {
             (0..<count).map { _ in
                 // Skewed, so that some words are in almost every row and some in few.
@@ -230,7 +232,7 @@ private struct ReferenceRanking {
         let test = try TestStore()
         try test.apply(.store(storing("a", content: "an empty cup")))
         #expect(try test.search("\"\"") == ["a"], "the fallback finds the word empty")
-        var random = SeededGenerator(state: 3)
+        var random = SplitMix64(seed: 3)
         let pieces = [
             "\"", "'", "*", "(", ")", "NEAR", "AND", "-", ":", "^", "\u{0}", "\u{200B}", "title", "{", "+", "\\", "%",
             "😀", "e\u{301}", ";", " ", "\n",

@@ -2,6 +2,8 @@ import CSQLite
 import Foundation
 import Testing
 
+import struct RaftCore.SplitMix64
+
 @testable import StateMachine
 
 /// RFC 3339 both ways.
@@ -52,7 +54,7 @@ import Testing
     }
 
     @Test func `random instants read back, and agree with SQLite on the day`() throws {
-        var random = SeededGenerator(state: 5)
+        var random = SplitMix64(seed: 5)
         let directory = try TemporaryDirectory()
         let database = try Database(path: directory.path + "/x.db", mode: .readWrite, cacheBytes: 1 << 20)
         for _ in 0..<2_000 {

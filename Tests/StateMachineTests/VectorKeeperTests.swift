@@ -2,6 +2,8 @@ import Foundation
 import Testing
 import VectorIndex
 
+import struct RaftCore.SplitMix64
+
 @testable import StateMachine
 
 /// The file of vectors, the thread that writes it, and that what recall has in memory is what the database says, whatever
@@ -22,7 +24,7 @@ import VectorIndex
     }
 
     private static func vector(_ seed: Int) -> [Float] {
-        var generator = SeededGenerator(state: UInt64(seed))
+        var generator = SplitMix64(seed: UInt64(seed))
         return (0..<model.dimension).map { _ in Float.random(in: -1...1, using: &generator) }
     }
 

@@ -1,6 +1,8 @@
 import Foundation
 import Testing
 
+import struct RaftCore.SplitMix64
+
 @testable import StateMachine
 
 /// One way to cut text into words, for what is stored and for what is asked.
@@ -59,7 +61,7 @@ import Testing
     @Test func `whatever stands in a text is found by its words`() throws {
         let test = try DefaultRecallTests.store()
         let alphabet = Array("abzAÉ0 9+#:-/\"{}()*._'’é\u{301}ßﬁΣςйЁ部署环境カﾞさ한국배ประชุมไทยक्षि٣ＡＢ\u{200D}🚀✓\n\t\r")
-        var random = SeededGenerator(state: 7)
+        var random = SplitMix64(seed: 7)
         let cutter = WordCutter()
         var texts: [String] = []
         for number in 0..<150 {
@@ -82,7 +84,7 @@ import Testing
     }
 
     @Test func `any bytes are cut to the end`() {
-        var random = SeededGenerator(state: 3)
+        var random = SplitMix64(seed: 3)
         let cutter = WordCutter()
         for _ in 0..<500 {
             let bytes = (0..<Int.random(in: 0...40, using: &random)).map { _ in

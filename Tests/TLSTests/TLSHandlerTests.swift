@@ -3,6 +3,8 @@ import NIOEmbedded
 import TestCertificates
 import Testing
 
+import struct RaftCore.SplitMix64
+
 @testable import TLS
 
 /// The handler between two channels in memory: what arrives, in which order, and who is told of an end.
@@ -106,7 +108,7 @@ struct TLSHandlerTests {
         let steady = try await Pair.make()
         defer { steady.end() }
         try steady.carry()
-        var random = SeededGenerator(seed: 7)
+        var random = SplitMix64(seed: 7)
         var noticed = 0
         // Reading all the authorities that the system trusts takes longer than the rest of a round.
         let server = try await Sockets.server()
@@ -148,18 +150,6 @@ struct TLSHandlerTests {
         }
         #expect(steady.atClient.errors.isEmpty && steady.atServer.errors.isEmpty)
         #expect(noticed > 200, "the garbage did no harm")
-    }
-}
-
-/// The same numbers for the same seed.
-struct SeededGenerator: RandomNumberGenerator {
-    private var state: UInt64
-    init(seed: UInt64) { state = seed }
-    mutating func next() -> UInt64 {
-        state &+= 0x9e37_79b9_7f4a_7c15
-        var mixed = (state ^ (state >> 30)) &* 0xbf58_476d_1ce4_e5b9
-        mixed = (mixed ^ (mixed >> 27)) &* 0x94d0_49bb_1331_11eb
-        return mixed ^ (mixed >> 31)
     }
 }
 

@@ -91,7 +91,7 @@ final class WebhookReceiver: Sendable {
     var runningMostOfOne: Int { state.withLock { $0.runningMostOfOne } }
 }
 
-final class HandClock: Clock {
+final class HandClock: Clock, TimeSource {
     private let now = Mutex<UInt64>(1_000_000_000)
     func monotonicNanoseconds() -> UInt64 { now.withLock { $0 } }
     func wallNanoseconds() -> Int64 { TestClock.start }

@@ -2,6 +2,8 @@ import Testing
 /// Text as it is saved: marks, encodings, line ends, and what nobody can see.
 import TextFormats
 
+import struct RaftCore.SplitMix64
+
 @Suite struct WrittenTextTests {
     private static let text = "{\"title\":\"Grüße 🎉\",\r\n\"n\":1}"
 
@@ -42,7 +44,7 @@ import TextFormats
     }
 
     @Test func `any text of printable characters, tabs and line ends passes, and loses its carriage returns alone`() {
-        var random = SeededGenerator(state: 22)
+        var random = SplitMix64(seed: 22)
         let pieces = ["\r\n", "\n", "\t", " ", "a", "é", "e\u{301}", "漢字", "ไทย", "🎉", "\u{A0}", "ß", "Ⅷ", "\u{200D}"]
         for _ in 0..<2_000 {
             let parts = (0..<Int.random(in: 0...20, using: &random)).map { _ in

@@ -2,6 +2,8 @@ import Testing
 /// Every form in which a time is written, and every one that could mean two.
 import TextFormats
 
+import struct RaftCore.SplitMix64
+
 @Suite struct WrittenTimeTests {
     @Test(arguments: [
         "2026-12-21T15:59:42Z", "2026-12-21T15:59:42+00:00", "2026-12-21 15:59:42+00:00", "2026-12-21T10:59:42-05:00",
@@ -53,7 +55,7 @@ import TextFormats
     }
 
     @Test func `any instant in any offset and spelling is the same text, and texts sort as instants do`() throws {
-        var random = SeededGenerator(state: 22)
+        var random = SplitMix64(seed: 22)
         var last: (instant: Instant, text: String)?
         for _ in 0..<3_000 {
             let seconds = Int64.random(in: -62_167_000_000...253_402_000_000, using: &random)
@@ -92,7 +94,7 @@ import TextFormats
     }
 
     @Test func `no text stops the reader`() {
-        var random = SeededGenerator(state: 7)
+        var random = SplitMix64(seed: 7)
         let pieces =
             Array("0123456789-+:/., TZtzAPMGU@()[]é").map(String.init) + [
                 "2026", "-12", "Dec", "UTC", "99999999999999",
@@ -105,17 +107,5 @@ import TextFormats
                 #expect(time.instant <= time.end && Timestamp.normal(time.text) == time.text)
             }
         }
-    }
-}
-
-/// SplitMix64, so that every run sees the same cases.
-struct SeededGenerator: RandomNumberGenerator {
-    var state: UInt64
-    mutating func next() -> UInt64 {
-        state &+= 0x9E37_79B9_7F4A_7C15
-        var mixed = state
-        mixed = (mixed ^ (mixed >> 30)) &* 0xBF58_476D_1CE4_E5B9
-        mixed = (mixed ^ (mixed >> 27)) &* 0x94D0_49BB_1331_11EB
-        return mixed ^ (mixed >> 31)
     }
 }

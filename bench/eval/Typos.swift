@@ -41,7 +41,7 @@ enum Typos {
     }
 
     private static func neighbour(of letter: Character, _ draw: inout Draw) -> Character {
-        for row in keyboard.map(Array.init) {
+        for row in keyboard.map({ Array($0) }) {
             guard let place = row.firstIndex(of: letter) else { continue }
             let choices = [place - 1, place + 1].filter { row.indices.contains($0) }
             return row[draw.any(of: choices)]

@@ -36,8 +36,6 @@ extension Explorer {
         return lines
     }
 
-    public var statesSoFar: Int { visited.count }
-
     /// The way to where the exploration stands at this moment, for use when the core itself stops the process.
     public mutating func traceToHere() -> [String] { trace(to: rowNumber, lastEvent: event) }
 

@@ -46,7 +46,9 @@ enum NodeChecks {
                 "give mneme serve another --host or --port; \(MachineChecks.whoListens(on: endpoint.port))")
         case .unexpectedAnswer(_, let reason):
             let advice = "name the node's HTTP port, or give it another; \(MachineChecks.whoListens(on: endpoint.port))"
-            return .problem(.port, reason, reason.contains("TLS") ? "mneme doctor --certs DIR" : advice)
+            return .problem(.port, reason, advice)
+        case .tlsRequired:
+            return .problem(.port, ClientError.tlsAdvice, "mneme doctor --certs DIR")
         default:
             return .problem(.node, "\(error)", "read the node's standard error")
         }

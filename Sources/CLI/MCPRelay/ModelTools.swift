@@ -30,7 +30,7 @@ public struct LanguageModel: Sendable {
             let connection = KeptConnection(
                 to: endpoint, security: nil, responseBytesMax: 1 << 20, on: MultiThreadedEventLoopGroup.singleton.next()
             )
-            let request = try ClientRequest(method: "POST", target: "/api/chat", body: body.encoded()).encoded(
+            let request = try ClientRequest(method: "POST", target: "/api/chat", body: body.encoded()).prepared(
                 for: endpoint)
             let response = try await connection.exchange(request, timeoutMilliseconds: Self.timeoutMilliseconds)
             await connection.close()
@@ -178,7 +178,7 @@ struct ModelTools {
 
     private func memory(_ id: String, missing: String) async throws -> JSONValue {
         do { return try await call("get", ["id": .string(id)]) } catch {
-            throw "\(error)" == "memory not found" ? CallFailure(missing) : error
+            throw "\(error)" == CallFailure.memoryNotFound.description ? CallFailure(missing) : error
         }
     }
 

@@ -127,7 +127,7 @@ actor NodeLink {
         let response: HTTPResponse
         do {
             response = try await connections[preferred].exchange(
-                request.encoded(for: destination.endpoints[preferred]), timeoutMilliseconds: time.milliseconds)
+                request.prepared(for: destination.endpoints[preferred]), timeoutMilliseconds: time.milliseconds)
         } catch {
             let isInDoubt = (error as? ExchangeError)?.mayHaveTakenEffect ?? false
             throw Failure(reason: "\(error)", mayHaveTakenEffect: isInDoubt, isListening: isInDoubt)

@@ -63,7 +63,7 @@ public struct ConsoleBridge: Sendable {
         let endpoint = try await reach()
         let bytes = try ClientRequest(
             method: request.method, target: target, headers: headers, body: request.body.isEmpty ? nil : request.body
-        ).encoded(for: endpoint)
+        ).prepared(for: endpoint)
         let connection = KeptConnection(
             to: endpoint, security: nil, responseBytesMax: Self.answerBytesMax,
             on: MultiThreadedEventLoopGroup.singleton.next())

@@ -158,7 +158,7 @@ extension PersonalNode {
     ) async throws -> HTTPResponse {
         let connection = KeptConnection(
             to: endpoint, security: nil, responseBytesMax: 1 << 20, on: MultiThreadedEventLoopGroup.singleton.next())
-        let request = try ClientRequest(method: method, target: target).encoded(for: endpoint)
+        let request = try ClientRequest(method: method, target: target).prepared(for: endpoint)
         let response = try await connection.exchange(request, timeoutMilliseconds: time.milliseconds)
         await connection.close()
         return response

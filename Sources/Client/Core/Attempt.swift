@@ -1,10 +1,11 @@
+import MnemeTLSInterface
 import NIOCore
 
 /// What became of one request to one endpoint. Only an answer of Mneme counts as an answer.
 enum Attempt: Sendable {
     case answered(HTTPResponse)
-    /// `isLasting` says that asking there again at once is pointless.
-    case failed(EndpointFailure, mayHaveTakenEffect: Bool, isLasting: Bool)
+    /// `isLasting` says that asking there again at once is pointless; `isUnavailable`, that a node responded with 503.
+    case failed(EndpointFailure, mayHaveTakenEffect: Bool, isLasting: Bool, isUnavailable: Bool = false)
 
     init(_ response: HTTPResponse, to request: ClientRequest, from endpoint: Endpoint) {
         let status = response.status
@@ -24,7 +25,7 @@ enum Attempt: Sendable {
             // A 503 is "nothing was written" or "the outcome is unknown"; the node says which.
             self = .failed(
                 failure("503 \(ErrorText.message(of: response))"),
-                mayHaveTakenEffect: ErrorText.saysOutcomeUnknown(response), isLasting: false)
+                mayHaveTakenEffect: ErrorText.saysOutcomeUnknown(response), isLasting: false, isUnavailable: true)
         } else {
             self = .answered(response)
         }
@@ -54,7 +55,7 @@ extension HTTPResponse {
     ]
 
     var isFromMneme: Bool {
-        header("x-mneme-applied-index") != nil || String(buffer: head).contains(Self.mark)
+        header("x-mneme-applied-index") != nil || headers(named: "vary").contains { $0.contains(Self.mark) }
             || Self.earlyRefusals.contains { body.readableBytesView.starts(with: $0.utf8) }
     }
 
@@ -63,12 +64,12 @@ extension HTTPResponse {
     var isDoubtful: Bool { status == 404 && header("x-mneme-applied-index") == nil }
 
     package var asksForTLS: Bool {
-        body.readableBytesView.starts(with: "a plain HTTP request came to a port for TLS".utf8)
+        body.readableBytesView.starts(with: plainHTTPRejection.utf8)
     }
 
     package var foreignText: String {
         asksForTLS
-            ? "it speaks TLS only: use https://, and name its authority by --certs or MNEME_CERTS"
+            ? ClientError.tlsAdvice
             : "HTTP status \(status) from something that is not Mneme (a proxy or another server)"
     }
 }

@@ -68,11 +68,11 @@ struct AttemptRace: Sendable {
                     isConnectFailure: false)
                 lasting[index] = true
                 if index == awaited || lastResort != nil { return lastResort }
-            case .ended(let index, .failed(let failure, let effect, let isLasting)):
+            case .ended(let index, .failed(let failure, let effect, let isLasting, let isUnavailable)):
                 asked.remove(index)
                 failures[index] = failure
                 // The end of the call cuts the last attempt short, which must not hide why the node kept refusing.
-                if failure.reason.hasPrefix("503 ") {
+                if isUnavailable {
                     refusals[index] = failure.reason
                 } else if let earlier = refusals[index] {
                     failures[index].reason += "; before that: \(earlier)"

@@ -33,6 +33,10 @@ public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The request cannot be sent as it is.
     case invalidRequest(String)
     case cancelled
+    /// A plain HTTP request went to a port that requires TLS.
+    case tlsRequired(endpoint: Endpoint)
+
+    package static let tlsAdvice = "it speaks TLS only: use https://, and name its authority by --certs or MNEME_CERTS"
 
     public var description: String {
         switch self {
@@ -44,6 +48,7 @@ public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
         case .refused(_, _, let message): message.escapedLine
         case .unexpectedAnswer(let endpoint, let reason): "\(endpoint) answered out of contract: \(reason.escapedLine)"
         case .invalidRequest(let reason): reason
+        case .tlsRequired(let endpoint): "\(endpoint) answered out of contract: \(Self.tlsAdvice)"
         case .cancelled: "cancelled"
         }
     }

@@ -1,10 +1,6 @@
 import NIOCore
 
-/// A request as bytes: built once, sent as often as needed.
-///
-/// A value must never break out of its header line, or it could inject headers of its own.
-///
-/// One HTTP/1.1 request, independent of the node it goes to.
+/// One HTTP/1.1 request, independent of the node that it goes to.
 public struct ClientRequest: Hashable, Sendable {
     public struct Header: Hashable, Sendable {
         public var name: String
@@ -33,34 +29,21 @@ public struct ClientRequest: Hashable, Sendable {
         self.idempotencyKey = idempotencyKey
     }
 
-    /// The bytes to send.
+    /// The request as bytes, for `HTTPConnection.exchange`.
     /// - Throws: `ClientError.invalidRequest` for a header value that is not visible ASCII.
     public func encoded(for endpoint: Endpoint) throws(ClientError) -> ByteBuffer {
-        var head = "\(method) \(target) HTTP/1.1\r\nHost: \(endpoint.authority)\r\n"
-        for header in headers {
-            try ClientRequest.append(header, to: &head)
-        }
-        if let idempotencyKey {
-            try ClientRequest.append(Header("Idempotency-Key", idempotencyKey), to: &head)
-        }
-        if let body {
-            head += "Content-Type: application/json\r\nContent-Length: \(body.count)\r\n"
-        } else if method != "GET" {
-            head += "Content-Length: 0\r\n"
-        }
-        head += "\r\n"
-        var buffer = ByteBuffer()
-        buffer.reserveCapacity(head.utf8.count + (body?.count ?? 0))
-        buffer.writeString(head)
-        if let body { buffer.writeBytes(body) }
-        return buffer
+        try prepared(for: endpoint).encoded
     }
 
-    private static func append(_ header: Header, to head: inout String) throws(ClientError) {
-        guard header.value.utf8.allSatisfy({ ($0 >= 0x20 && $0 < 0x7f) }) else {
-            throw .invalidRequest("the value of \(header.name) must be visible ASCII")
+    /// - Throws: `ClientError.invalidRequest` for a header value that is not visible ASCII.
+    package func prepared(for endpoint: Endpoint) throws(ClientError) -> HTTPRequest {
+        var fields = headers.map { ($0.name, $0.value) }
+        if let idempotencyKey { fields.append(("Idempotency-Key", idempotencyKey)) }
+        for (name, value) in fields where !value.utf8.allSatisfy({ $0 >= 0x20 && $0 < 0x7f }) {
+            throw .invalidRequest("the value of \(name) must be visible ASCII")
         }
-        head += "\(header.name): \(header.value)\r\n"
+        if body != nil { fields.append(("Content-Type", "application/json")) }
+        return HTTPRequest(method: method, target: target, host: endpoint.authority, headers: fields, body: body)
     }
 }
 

@@ -23,7 +23,7 @@ extension MemoryClient {
             switch try await watched(request, index: index, timeoutMilliseconds: timeout) {
             case .answered(let response):
                 return Answer(endpoint: endpoints[index], response: response)
-            case .failed(let failure, let mayHaveTakenEffect, _):
+            case .failed(let failure, let mayHaveTakenEffect, _, _):
                 if mayHaveTakenEffect { throw .changeUnknown(failure) }
                 failures = failures.filter { $0.endpoint != failure.endpoint } + [failure]
             }
@@ -40,12 +40,12 @@ extension MemoryClient {
     private func watched(
         _ request: ClientRequest, index: Int, timeoutMilliseconds: Int64
     ) async throws(ClientError) -> Attempt {
-        let bytes = try encoded(request, for: endpoints[index])
+        let message = try prepared(request, for: endpoints[index])
         let (ends, end) = AsyncStream.makeStream(of: Attempt.self)
         Task {
             end.yield(
                 await attempt(
-                    request, bytes, index: index, timeoutMilliseconds: timeoutMilliseconds, isRepeatable: false))
+                    request, message, index: index, timeoutMilliseconds: timeoutMilliseconds, isRepeatable: false))
         }
         // It needs a connection of its own, or its questions would wait behind the change.
         var patient = options

@@ -73,8 +73,8 @@ public actor MemoryClient {
                 guard remaining >= Self.attemptMillisecondsMin || isFirst else { break }
                 isFirst = false
                 let timeout = max(1, min(options.attemptTimeoutMilliseconds, remaining))
-                let bytes = try encoded(request, for: endpoints[index])
-                race.begin(index) { await self.attempt(request, bytes, index: index, timeoutMilliseconds: timeout) }
+                let message = try prepared(request, for: endpoints[index])
+                race.begin(index) { await self.attempt(request, message, index: index, timeoutMilliseconds: timeout) }
                 if let winner = try await race.wait(milliseconds: shareMilliseconds, for: index) { return winner }
             }
             let pause = options.roundPauseMilliseconds
@@ -99,10 +99,10 @@ public actor MemoryClient {
     public func sendOnce(
         _ request: ClientRequest, to index: Int, timeoutMilliseconds: Int64? = nil
     ) async throws(ClientError) -> Answer {
-        let bytes = try encoded(request, for: endpoints[index])
+        let message = try prepared(request, for: endpoints[index])
         do throws(ExchangeError) {
             let response = try await exchange(
-                bytes, index: index, timeoutMilliseconds: timeoutMilliseconds ?? options.attemptTimeoutMilliseconds,
+                message, index: index, timeoutMilliseconds: timeoutMilliseconds ?? options.attemptTimeoutMilliseconds,
                 isRepeatable: request.method == "GET" || request.idempotencyKey != nil)
             return Answer(endpoint: endpoints[index], response: response)
         } catch {
@@ -112,56 +112,35 @@ public actor MemoryClient {
     }
 
     func attempt(
-        _ request: ClientRequest, _ bytes: ByteBuffer, index: Int, timeoutMilliseconds: Int64, isRepeatable: Bool = true
+        _ request: ClientRequest, _ message: HTTPRequest, index: Int, timeoutMilliseconds: Int64,
+        isRepeatable: Bool = true
     ) async -> Attempt {
         do throws(ExchangeError) {
             let response = try await exchange(
-                bytes, index: index, timeoutMilliseconds: timeoutMilliseconds, isRepeatable: isRepeatable)
+                message, index: index, timeoutMilliseconds: timeoutMilliseconds, isRepeatable: isRepeatable)
             return Attempt(response, to: request, from: endpoints[index])
         } catch {
             return Attempt(error, at: endpoints[index])
         }
     }
 
-    func encoded(_ request: ClientRequest, for endpoint: Endpoint) throws(ClientError) -> ByteBuffer {
+    func prepared(_ request: ClientRequest, for endpoint: Endpoint) throws(ClientError) -> HTTPRequest {
         var request = request
         if let agentID = options.agentID { request.headers.append(ClientRequest.Header("X-Agent-Id", agentID)) }
         if let apiKey = options.apiKey { request.headers.append(ClientRequest.Header("X-API-Key", apiKey)) }
         if let trace = TraceHeaders.current ?? options.trace { request.headers += trace.headers }
-        return try request.encoded(for: endpoint)
+        return try request.prepared(for: endpoint)
     }
 
     /// - Parameter isRepeatable: whether the node may get the request twice.
     private func exchange(
-        _ bytes: ByteBuffer, index: Int, timeoutMilliseconds: Int64, isRepeatable: Bool
+        _ message: HTTPRequest, index: Int, timeoutMilliseconds: Int64, isRepeatable: Bool
     ) async throws(ExchangeError) -> HTTPResponse {
-        let (connection, isFresh) = try await connection(index)
-        let first: ExchangeError
-        do throws(ExchangeError) {
-            return try await exchange(bytes, on: connection, timeoutMilliseconds: timeoutMilliseconds)
-        } catch {
-            // A node may close an idle connection just as we use it: that says nothing about the node, so one more try.
-            guard case .closed(let afterSending) = error, !isFresh, isRepeatable || !afterSending else { throw error }
-            first = error
-        }
-        do throws(ExchangeError) {
-            let (second, _) = try await self.connection(index)
-            return try await exchange(bytes, on: second, timeoutMilliseconds: timeoutMilliseconds)
-        } catch {
-            // That nobody listens any more does not undo what the first try may have done.
-            throw first.mayHaveTakenEffect && !error.mayHaveTakenEffect ? first : error
-        }
-    }
-
-    private func exchange(
-        _ bytes: ByteBuffer, on connection: HTTPConnection, timeoutMilliseconds: Int64
-    ) async throws(ExchangeError) -> HTTPResponse {
-        do {
-            return try await connection.exchange(bytes, timeout: .milliseconds(timeoutMilliseconds)).get()
-        } catch let error as ExchangeError {
-            throw error
-        } catch {
-            throw .malformed("\(error)")
+        let (first, isFresh) = try await connection(index)
+        return try await HTTPConnection.retryingIfStale(isReused: !isFresh, isRepeatable: isRepeatable) {
+            isRetry async throws(ExchangeError) in
+            let open = isRetry ? try await connection(index).0 : first
+            return try await open.response(to: message, timeout: .milliseconds(timeoutMilliseconds))
         }
     }
 

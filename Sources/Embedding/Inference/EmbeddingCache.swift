@@ -1,3 +1,4 @@
+import MnemeCrypto
 import Synchronization
 
 /// Remembers the vectors of texts that were embedded lately, by the SHA-256 of the text.
@@ -14,7 +15,7 @@ public final class EmbeddingCache: Sendable {
     }
 
     private struct Slot {
-        var key: ContentHash
+        var key: [UInt8]
         var vector: [Float]
         /// Set by every hit, cleared when the hand passes: a second chance (the CLOCK algorithm, nearly LRU without
         /// moving anything on a hit).
@@ -23,7 +24,7 @@ public final class EmbeddingCache: Sendable {
 
     private struct State {
         var slots: [Slot] = []
-        var places: [ContentHash: Int] = [:]
+        var places: [[UInt8]: Int] = [:]
         var hand = 0
         var hits = 0
         var misses = 0
@@ -48,8 +49,8 @@ public final class EmbeddingCache: Sendable {
     /// The vector of `text`, computed by `embed` when it is not known. Two callers that miss the same text at the same
     /// time both compute it: waiting for each other would cost more than it saves.
     public func vector(of text: String, orElse embed: (String) -> [Float]) -> [Float] {
-        // Without a hash function there is no cache; the vector comes all the same.
-        guard capacity > 0, let key = ContentHash(of: text) else { return embed(text) }
+        guard capacity > 0 else { return embed(text) }
+        let key = SHA256Digest.of(Array(text.utf8))
         if let known = look(up: key) { return known }
         let vector = embed(text)
         state.withLock { EmbeddingCache.insert(key, vector, into: &$0, capacity: capacity) }
@@ -58,7 +59,7 @@ public final class EmbeddingCache: Sendable {
 
     /// The same for several texts; those that are not known go to `embed` together, which answers in their order.
     public func vectors(of texts: [String], orElse embed: ([String]) -> [[Float]]) -> [[Float]] {
-        let keys = texts.map { capacity > 0 ? ContentHash(of: $0) : nil }
+        let keys = texts.map { capacity > 0 ? SHA256Digest.of(Array($0.utf8)) : nil }
         var vectors = keys.map { $0.flatMap(look(up:)) ?? [] }
         let missing = texts.indices.filter { vectors[$0].isEmpty }
         for (index, vector) in zip(missing, embed(missing.map { texts[$0] })) {
@@ -69,7 +70,7 @@ public final class EmbeddingCache: Sendable {
         return vectors
     }
 
-    private func look(up key: ContentHash) -> [Float]? {
+    private func look(up key: [UInt8]) -> [Float]? {
         state.withLock { state in
             guard let place = state.places[key] else {
                 state.misses += 1
@@ -81,7 +82,7 @@ public final class EmbeddingCache: Sendable {
         }
     }
 
-    private static func insert(_ key: ContentHash, _ vector: [Float], into state: inout State, capacity: Int) {
+    private static func insert(_ key: [UInt8], _ vector: [Float], into state: inout State, capacity: Int) {
         // Another caller may have been faster; both vectors are the same.
         guard state.places[key] == nil else { return }
         let slot = Slot(key: key, vector: vector)

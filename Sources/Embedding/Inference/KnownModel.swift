@@ -1,3 +1,5 @@
+import MnemeCrypto
+
 /// The models that have a name here: where each is published, and which files it is made of.
 ///
 /// Every file is pinned by size and SHA-256, so it does not matter who served or copied it.
@@ -19,13 +21,13 @@ public struct KnownModel: Hashable, Sendable {
         public func isAt(_ path: String) -> Bool {
             // What cannot be read is not this file, whatever the reason.
             guard let file = try? MappedFile(path: path, byteCountMax: byteCount) else { return false }
-            return withExtendedLifetime(file) { ContentHash(of: file.bytes)?.hexadecimal == sha256 }
+            return withExtendedLifetime(file) { SHA256Digest.hexadecimal(of: file.bytes) == sha256 }
         }
 
         /// Opens a tokeniser's file.
         func mapped(in directory: String) throws(EmbeddingError) -> MappedFile {
             let file = try MappedFile(path: "\(directory)/\(name)", byteCountMax: 1 << 24)
-            guard ContentHash(of: file.bytes)?.hexadecimal == sha256 else {
+            guard SHA256Digest.hexadecimal(of: file.bytes) == sha256 else {
                 throw EmbeddingError(file: file.path, message: "is not the vocabulary of the model (SHA-256 differs)")
             }
             return file

@@ -1,4 +1,5 @@
 import JSON
+import MnemeCrypto
 
 /// The tensors of a safetensors file: eight bytes of header length, a JSON header, then the numbers.
 ///
@@ -70,12 +71,7 @@ struct ModelFile: Sendable {
     var path: String { file.path }
 
     /// Hashes the whole file, which reads all of it.
-    func contentHash() throws(EmbeddingError) -> ContentHash {
-        guard let hash = ContentHash(of: file.bytes) else {
-            throw EmbeddingError(file: file.path, message: "cannot be hashed: libcrypto does not offer SHA-256")
-        }
-        return hash
-    }
+    func contentHash() -> String { SHA256Digest.hexadecimal(of: file.bytes) }
 
     /// The shape of a tensor; nil if the file has none of this name.
     func shape(of name: String) -> [Int]? { tensors[name]?.shape }

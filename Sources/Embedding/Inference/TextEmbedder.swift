@@ -52,7 +52,7 @@ public final class TextEmbedder: Sendable {
     /// - Parameter integers: nil computes in floats, which tests hold the integers to.
     convenience init(directory: String, kernels: Kernels, integers: IntegerKernels? = nil) throws(EmbeddingError) {
         let file = try ModelFile(path: "\(directory)/\(TextEmbedder.weightsName)")
-        let hash = try file.contentHash().hexadecimal
+        let hash = file.contentHash()
         let known = KnownModel.all.first { $0.weights.sha256 == hash }
         if let known, known.role != .embedder {
             throw EmbeddingError(file: file.path, message: "is the reranker \(known.name), which makes no vectors")

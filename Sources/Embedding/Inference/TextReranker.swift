@@ -57,7 +57,7 @@ public final class TextReranker: Sendable {
             file: file, family: family,
             tokenCount: tokenizer.vocabularyCount, kernels: (integers?.floats ?? .fastest).table,
             integers: integers?.table)
-        let hash = try file.contentHash().hexadecimal
+        let hash = file.contentHash()
         name = KnownModel.all.first { $0.weights.sha256 == hash }?.repository ?? "custom@\(hash.prefix(8))"
         kernelName = model.kernelName
         self.tokenizer = tokenizer

@@ -58,10 +58,10 @@ struct FileDownload {
         ).get()
         defer { connection.close() }
         let offset = try file.seekToEnd()
-        let request =
-            "GET \(place.target) HTTP/1.1\r\nHost: \(place.host)\r\nUser-Agent: mneme\r\nAccept-Encoding: identity\r\n"
-            + (offset > 0 ? "Range: bytes=\(offset)-\r\n" : "") + "\r\n"
-        let stream = try await StreamedResponse(ByteBuffer(string: request), on: connection)
+        var headers = [("User-Agent", "mneme"), ("Accept-Encoding", "identity")]
+        if offset > 0 { headers.append(("Range", "bytes=\(offset)-")) }
+        let request = HTTPRequest(method: "GET", target: place.target, host: place.host, headers: headers)
+        let stream = try await StreamedResponse(request, on: connection)
         var (response, isLast) = try await next(of: stream)
         switch response.status {
         case 301, 302, 303, 307, 308:

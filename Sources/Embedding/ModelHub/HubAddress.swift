@@ -27,17 +27,13 @@ struct HubAddress: Hashable, Sendable {
     /// - Returns: nil for anything but an `http` or `https` address without a user name.
     init?(_ text: String, relativeTo base: HubAddress? = nil) {
         guard let url = URL(string: text, relativeTo: base?.url)?.absoluteURL,
-            let parts = URLComponents(string: url.absoluteString), parts.user == nil,
-            let scheme = parts.scheme?.lowercased(), let usualPort = ["http": 80, "https": 443][scheme],
-            let name = parts.encodedHost,
-            // Whoever asks says what is wrong, with the whole address.
-            let endpoint = try? Endpoint(parsing: "\(scheme)://\(name):\(parts.port ?? usualPort)")
+            // The caller reports the failure, with the whole address.
+            let parsed = try? HTTPURL(parsing: url.absoluteString)
         else { return nil }
         self.url = url
-        self.endpoint = endpoint
-        host = endpoint.port == usualPort ? name : endpoint.authority
-        let path = parts.percentEncodedPath.isEmpty ? "/" : parts.percentEncodedPath
-        target = path + (parts.percentEncodedQuery.map { "?" + $0 } ?? "")
+        endpoint = Endpoint(host: parsed.endpoint.host, port: parsed.endpoint.port, trust: parsed.isTLS ? .system : nil)
+        host = parsed.hostHeader
+        target = parsed.target
     }
 
     /// Where a `Location` header leads.

@@ -20,12 +20,6 @@ extension WriteAheadLog {
         }
     }
 
-    /// Writes down that everything so far is durable. Worth a call when the log falls silent: until the next write the
-    /// last batch is the one place where recovery cannot tell an interrupted write from later damage.
-    public func markDurable() throws(LogError) {
-        try appendRecord(.mark(durable: state.lastIndex))
-    }
-
     func appendRecovered(_ hardState: HardState) throws(LogError) {
         try appendRecord(.hardState(hardState))
     }

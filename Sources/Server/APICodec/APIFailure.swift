@@ -70,9 +70,6 @@ public struct APIFailure: Error {
         response.headers["retry-after"] = "2"
         return APIFailure(response: response)
     }
-
-    public static func notBuilt(_ what: String) -> APIFailure { error(501, "\(what) is not built in this version") }
-
 }
 
 extension APIFailure {
@@ -124,8 +121,6 @@ extension APIFailure {
             self = .error(413, "the command is \(bytes) bytes, the limit for one command is \(bytesMax) bytes")
         case .invalid(let reason):
             self = .error(400, reason)
-        case .notBuilt(let what):
-            self = .notBuilt(what)
         case .tooStale(let age, let ageMax):
             self = .tooStale(age: age, ageMax: ageMax)
         case .storage:

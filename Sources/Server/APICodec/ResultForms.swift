@@ -1,24 +1,7 @@
 import JSON
 import Operations
 
-/// The JSON forms of results that routes and tools have in common.
-extension JSONValue {
-    public static func count(_ value: Int) -> JSONValue { .integer(Int64(value)) }
-    public static func strings(_ values: [String]) -> JSONValue { .array(values.map { .string($0) }) }
-    public static func nullable(_ value: String?) -> JSONValue { value.map { .string($0) } ?? .null }
-
-    /// nil becomes null.
-    public static func number(_ value: UInt64?) -> JSONValue {
-        value.map { value in Int64(exactly: value).map { .integer($0) } ?? .unsigned(value) } ?? .null
-    }
-
-    /// This object with one more member, unless that is nil.
-    public consuming func adding(_ key: String, _ value: JSONValue?) -> JSONValue {
-        guard let value, var object = objectValue else { return self }
-        object[key] = value
-        return .object(object)
-    }
-}
+// The JSON forms of results that routes and tools have in common.
 
 private func rounded(_ value: Double) -> JSONValue { .double((value * 1_000_000).rounded() / 1_000_000) }
 

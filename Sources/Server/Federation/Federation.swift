@@ -6,7 +6,6 @@ import Logging
 /// because it is not another store.
 import MnemeHTTPClient
 import NIOCore
-import Raft
 import Service
 import StateMachine
 import TLS
@@ -21,14 +20,14 @@ public final class Federation: Sendable {
     private let leadsSince: @Sendable () -> UInt64?
     private let tls: TLSContext
     private let loops: any EventLoopGroup
-    private let clock: any Clock
+    private let clock: any TimeSource
     private let logger: Logger
 
     /// - Parameter leadsSince: the index of the first entry of this node's term as leader; nil while it does not lead.
     public init(
         options: FederationOptions, service: any MemoryService, store: MemoryStore,
         storeID: @escaping @Sendable () -> String? = { nil }, leadsSince: @escaping @Sendable () -> UInt64?,
-        tls: TLSContext, loops: any EventLoopGroup, clock: any Clock, logger: Logger
+        tls: TLSContext, loops: any EventLoopGroup, clock: any TimeSource, logger: Logger
     ) {
         self.options = options
         self.service = service

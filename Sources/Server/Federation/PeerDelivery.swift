@@ -4,6 +4,7 @@ import JSON
 ///
 /// If the peer will not take an item of a push, that item is singled out so that it does not block those behind it. A
 /// peer's own trouble must never be blamed on an item.
+import LegacySync
 import MnemeHTTPClient
 import StateMachine
 
@@ -23,12 +24,8 @@ struct PeerDelivery: Sendable {
     private static let itemsMax = 500
     /// Each is a commit of its own at a peer.
     private static let pendingsMax = 20
-    private static let bytesMax = 1_500_000
     /// However long a peer asks for: who was away is to have everything within a minute of its return.
     private static let pauseSecondsMax: Int64 = 30
-    private static let lackingReason = "the peer lacks it"
-    /// Said of v0.6.3 alone, whose way of refusing a new title it is.
-    static let skippedReason = "the peer skipped it"
 
     let sender: String
     var storeID: @Sendable () -> String? = { nil }
@@ -65,25 +62,24 @@ struct PeerDelivery: Sendable {
     private func deliver(_ items: [PushItem], isDryRun: Bool) async throws(PeerFailure) -> Outcome {
         var outcome = Outcome()
         for list in PushList.allCases {
-            var rest = items.filter { $0.list == list }[...]
-            while !rest.isEmpty {
-                var bytes = 0
-                let push = rest.prefix(list == .pendings ? Self.pendingsMax : Self.itemsMax).prefix { item in
-                    let size = item.json.count + (item.precedingRow?.count ?? 0)
-                    bytes += size
-                    return bytes <= Self.bytesMax || bytes == size
+            let batches = SyncProtocol.batches(
+                of: items.filter { $0.list == list }, countMax: list == .pendings ? Self.pendingsMax : Self.itemsMax
+            ) { $0.json.count + ($0.precedingRow?.count ?? 0) }
+            for batch in batches {
+                try await SyncProtocol.bisect(batch) { part async throws(PeerFailure) in
+                    try await settle(part, isDryRun: isDryRun, &outcome)
                 }
-                try await isolate(Array(push), isDryRun: isDryRun, &outcome)
-                rest = rest.dropFirst(push.count)
             }
         }
         return outcome
     }
 
-    /// Sends the items together. If the peer does not take all, each half is sent by itself to find out which.
-    private func isolate(_ items: [PushItem], isDryRun: Bool, _ outcome: inout Outcome) async throws(PeerFailure) {
-        guard let reason = try await tell(items, isDryRun: isDryRun, &outcome) else { return }
-        if reason == Self.lackingReason {
+    /// Sends the items together, and dead-letters a single item that the peer rejects.
+    /// - Returns: false if the peer rejected some of several items.
+    private func settle(_ items: [PushItem], isDryRun: Bool, _ outcome: inout Outcome) async throws(PeerFailure) -> Bool
+    {
+        guard let rejection = try await tell(items, isDryRun: isDryRun, &outcome) else { return true }
+        if rejection == .missing {
             // The peer never had the memory live, or has it archived already. Getting it once more does no harm.
             var withRows: [PushItem] = []
             for var item in items where item.precedingRow == nil {
@@ -92,21 +88,21 @@ struct PeerDelivery: Sendable {
             }
             outcome.parked += try await deliver(withRows)
         } else if items.count > 1 {
-            try await isolate(Array(items[..<(items.count / 2)]), isDryRun: isDryRun, &outcome)
-            try await isolate(Array(items[(items.count / 2)...]), isDryRun: isDryRun, &outcome)
+            return false
         } else if let item = items.first {
             if item.list == .links || item.list == .standards {
                 for memory in try await related(item) { _ = try await tell([memory], &outcome) }
-                if try await tell([item], &outcome) == nil { return }
+                if try await tell([item], &outcome) == nil { return true }
             }
-            outcome.parked += item.parked(reason)
+            outcome.parked += item.parked(rejection.storedText)
         }
+        return true
     }
 
     /// - Returns: why something of it was not taken; nil when all of it was.
     private func tell(
         _ items: [PushItem], isDryRun: Bool = false, _ outcome: inout Outcome
-    ) async throws(PeerFailure) -> String? {
+    ) async throws(PeerFailure) -> PushRejection? {
         // Another node may be telling the peer by now, and newer things.
         guard !Task.isCancelled else { throw PeerFailure(description: "this node is no longer the one to tell it") }
         let answer: HTTPResponse
@@ -123,27 +119,27 @@ struct PeerDelivery: Sendable {
         }
         let ids = Set((report["ids"]?.arrayValue ?? []).map(\.stringValue))
         if !isDryRun, !ids.isEmpty, !items.allSatisfy({ ids.contains($0.id) }) {
-            return "\(ParkedItem.rejection)\(answer.status), but its `ids` lack the id that was pushed"
+            return .error("\(answer.status), but its `ids` lack the id that was pushed")
         }
         outcome.deletedCount += min(max(0, report["deleted"]?.integerValue ?? 0), items.count)
         let list = items.first?.list
         let isOurs = answer.header("x-mneme-applied-index") != nil
-        if report["skipped"]?.integerValue ?? 0 > 0 { return isOurs ? "the node skipped it" : Self.skippedReason }
-        return list == .archives && report["noop"]?.integerValue ?? 0 > 0 ? Self.lackingReason : nil
+        if report["skipped"]?.integerValue ?? 0 > 0 { return isOurs ? .skipped : .skippedByLegacyNode }
+        return list == .archives && report["noop"]?.integerValue ?? 0 > 0 ? .missing : nil
     }
 
     /// - Returns: the reason, if the error is about the items.
     /// - Throws: if it is about the peer or this store.
-    private func rejection(_ answer: HTTPResponse) async throws(PeerFailure) -> String {
-        let text = String(answer.bodyText.prefix(300))
+    private func rejection(_ answer: HTTPResponse) async throws(PeerFailure) -> PushRejection {
+        let text = answer.excerpt
         switch answer.status {
-        case 400 where text.contains("sender_agent_id") || text.contains("x-agent-id"):
+        case 400 where answer.rejectsSender:
             throw PeerFailure(description: "answered 400: \(text)")
-        case 400, 409, 413, 422: return "\(ParkedItem.rejection)\(answer.status): \(text)"
+        case 400, 409, 413, 422: return .error("\(answer.status): \(text)")
         default:
             // Something on the way may not let one text through. Who refuses also an empty push refuses this store.
             let isOfItem = (401..<500).contains(answer.status) && !Self.passing.contains(answer.status)
-            if isOfItem, try await takesAnything() { return "\(ParkedItem.rejection)\(answer.status): \(text)" }
+            if isOfItem, try await takesAnything() { return .error("\(answer.status): \(text)") }
             throw PeerFailure(
                 description: "answered \(answer.status)\(text.isEmpty ? "" : ": \(text)")",
                 pauseSeconds: answer.header("retry-after").flatMap { Int64($0) }.map {

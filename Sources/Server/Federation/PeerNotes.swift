@@ -1,6 +1,5 @@
 import Logging
 import NIOCore
-import Raft
 import Service
 import StateMachine
 import Synchronization
@@ -16,11 +15,11 @@ final class PeerNotes: Sendable {
     }
     private let state = Mutex(State())
     private let service: any MemoryService
-    private let clock: any Clock
+    private let clock: any TimeSource
     private let loops: any EventLoopGroup
     private let logger: Logger
 
-    init(service: any MemoryService, clock: any Clock, loops: any EventLoopGroup, logger: Logger) {
+    init(service: any MemoryService, clock: any TimeSource, loops: any EventLoopGroup, logger: Logger) {
         self.service = service
         self.clock = clock
         self.loops = loops

@@ -4,6 +4,7 @@ import JSON
 ///
 /// v0.6.3 can end a page among rows of one time, and never shows the rest to a request for later rows. So the last time
 /// of a full page is requested again.
+import LegacySync
 import MnemeHTTPClient
 import Operations
 import StateMachine
@@ -20,8 +21,6 @@ struct PeerPages {
     }
 
     private static let pageDefault = 1_000
-    /// Maximum page size of a v0.6.3 node.
-    private static let pageMax = 10_000
     /// Statuses of a server that does not have the route.
     private static let unsupported: Set<Int> = [404, 405, 501]
 
@@ -34,7 +33,7 @@ struct PeerPages {
     /// The default page size, that of the next request, and the largest that the peer can return from here.
     private var usual = Self.pageDefault
     private var limit = Self.pageDefault
-    private var widest = Self.pageMax
+    private var widest = SyncProtocol.pageRowsMax
     private var previousQuery: String?
     /// Why some rows could not be read.
     private(set) var warning: String?
@@ -120,7 +119,7 @@ struct PeerPages {
             since = last
         }
         limit = usual
-        widest = Self.pageMax
+        widest = SyncProtocol.pageRowsMax
     }
 
     /// For a query: `+` would be read as a blank, and a time has one.

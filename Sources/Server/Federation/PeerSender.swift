@@ -55,7 +55,7 @@ package struct PeerSender: Sendable {
         if restoreTimes.count > Self.restoreTimesMax { restoreTimes = [:] }
         for item in page where item.list == .restores { restoreTimes[item.id] = peer.nowNanoseconds() }
         postponed = PushItem.merging(postponed.filter { !due.contains($0) } + result.postponed)
-        guard case let skipped = result.parked.filter({ $0.reason == PeerDelivery.skippedReason }), !skipped.isEmpty
+        guard case let skipped = result.parked.filter({ PushRejection($0) == .skippedByLegacyNode }), !skipped.isEmpty
         else { return result.parked }
         // v0.6.3 skips a row whose id it has under another title.
         let rows = (due + page).filter { item in item.list == .memories && skipped.contains { $0.id == item.id } }
@@ -64,7 +64,7 @@ package struct PeerSender: Sendable {
         }
         let repaired = try await repairTitles(since: since, among: rows)
         let ids = Set(repaired.items.map(\.id))
-        return result.parked.filter { $0.reason != PeerDelivery.skippedReason || !ids.contains($0.id) }
+        return result.parked.filter { PushRejection($0) != .skippedByLegacyNode || !ids.contains($0.id) }
             + repaired.parked
     }
 

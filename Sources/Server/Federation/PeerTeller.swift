@@ -1,5 +1,4 @@
 import Logging
-import Raft
 import Service
 import StateMachine
 
@@ -34,7 +33,7 @@ struct PeerTeller: Sendable {
     let watch: StandingWatch
     let notes: PeerNotes
     let health: PeerHealth
-    let clock: any Clock
+    let clock: any TimeSource
     let logger: Logger
     private var address: String { peer.address }
     private var service: any MemoryService { peer.service }
@@ -201,7 +200,7 @@ struct PeerTeller: Sendable {
         progress.failures = 0
         progress.lastFailure = 0
         let counts = work.copy == nil || start >= countsFrom
-        let rejected: [Int64] = parked.filter { $0.reason.hasPrefix(ParkedItem.rejection) }.map(\.change)
+        let rejected: [Int64] = parked.filter { PushRejection($0)?.isError == true }.map(\.change)
         if counts { watch.raise(address, acked: work.position, rejected: rejected) }
         notes.add(
             .init(

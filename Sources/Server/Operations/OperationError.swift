@@ -23,11 +23,28 @@ public struct OperationError: Error, Sendable, CustomStringConvertible {
         case cluster(ClusterRefusal)
 
         static func denied(by objection: String, action: String = "") -> Reason {
-            .denied(
-                "\(action)denied by \(objection.hasPrefix(Permit.objectionPrefix) ? "" : "governance: ")\(objection)")
+            switch Denier(storedReason: objection) {
+            case .key: .denied("\(action)denied by \(objection)")
+            case .governance: .denied("\(action)denied by governance: \(objection)")
+            }
         }
     }
 
+    /// What denied a request. An outcome stores only the text of the denial.
+    private enum Denier {
+        case key, governance
+
+        init(storedReason: String) { self = storedReason.hasPrefix(Permit.objectionPrefix) ? .key : .governance }
+    }
+
+    /// The exact condition, for an interface that words it differently from `reason`.
+    public enum Cause: Equatable, Sendable {
+        case memoryNotFound
+        case embedderNotLoaded
+        case refused(Refusal, detail: String)
+    }
+
+    public var cause: Cause?
     public var reason: Reason
     /// The state in which it was decided, when the store was asked.
     public var stamp: StateStamp?
@@ -35,7 +52,8 @@ public struct OperationError: Error, Sendable, CustomStringConvertible {
     /// This is for the log; a surface makes its answer from `reason`.
     public var description: String { if case .service(.storage(let text)) = reason { text } else { "\(reason)" } }
 
-    init(_ reason: Reason, at stamp: StateStamp? = nil) {
+    init(_ reason: Reason, cause: Cause? = nil, at stamp: StateStamp? = nil) {
+        self.cause = cause
         self.reason = reason
         self.stamp = stamp
     }
@@ -48,7 +66,7 @@ public struct OperationError: Error, Sendable, CustomStringConvertible {
 
     static func invalid(_ text: String) -> OperationError { OperationError(.invalid(text)) }
     static func notFound(at stamp: StateStamp? = nil) -> OperationError {
-        OperationError(.notFound("not found"), at: stamp)
+        OperationError(.notFound("not found"), cause: .memoryNotFound, at: stamp)
     }
 }
 
@@ -61,7 +79,12 @@ func check(_ problem: String?, of field: String? = nil) throws(OperationError) {
 extension MemoryOperations {
     /// The error for an outcome that is not what the operation hoped for.
     func refusal(_ committed: Committed) -> OperationError {
-        OperationError(reason(committed.outcome), at: committed.stamp)
+        var error = OperationError(reason(committed.outcome), at: committed.stamp)
+        if committed.outcome == .notFound { error.cause = .memoryNotFound }
+        if case .refused(let refusal, let detail) = committed.outcome {
+            error.cause = .refused(refusal, detail: detail)
+        }
+        return error
     }
 
     private func reason(_ outcome: Outcome) -> OperationError.Reason {

@@ -63,8 +63,6 @@ public enum ServiceError: Error, Hashable, Sendable {
     case tooLarge(bytes: Int, bytesMax: Int)
     /// Nothing was written: a field is beyond what the log takes, and no route of its own said so first. 400.
     case invalid(reason: String)
-    /// Asked for something this build does not have. 501.
-    case notBuilt(String)
     /// A stale read asked for less age than this node can vouch for. 503.
     case tooStale(ageMilliseconds: UInt64?, ageMillisecondsMax: UInt64)
     /// The local database failed to answer a read. 500.

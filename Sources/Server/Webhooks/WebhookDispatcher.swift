@@ -1,6 +1,5 @@
 import Logging
 import NIOCore
-import Raft
 import Service
 import StateMachine
 
@@ -32,14 +31,14 @@ public final class WebhookDispatcher: Sendable {
 
     private let service: any MemoryService
     private let isLeader: @Sendable () -> Bool
-    private let clock: any Clock
+    private let clock: any TimeSource
     private let logger: Logger
     private let pause: Duration
     private let send: Send
 
     /// - Parameter pause: between two looks at the stream.
     init(
-        service: any MemoryService, isLeader: @escaping @Sendable () -> Bool, clock: any Clock, logger: Logger,
+        service: any MemoryService, isLeader: @escaping @Sendable () -> Bool, clock: any TimeSource, logger: Logger,
         pause: Duration = .milliseconds(500), send: @escaping Send
     ) {
         self.service = service
@@ -53,7 +52,7 @@ public final class WebhookDispatcher: Sendable {
     /// Sends over the network.
     public convenience init(
         service: any MemoryService, isLeader: @escaping @Sendable () -> Bool, loops: any EventLoopGroup,
-        resolvers: ResolverPool, clock: any Clock, logger: Logger
+        resolvers: ResolverPool, clock: any TimeSource, logger: Logger
     ) {
         let sender = WebhookSender(loops: loops, resolvers: resolvers)
         self.init(service: service, isLeader: isLeader, clock: clock, logger: logger) { await sender.send($0, to: $1) }

@@ -44,14 +44,6 @@ struct WebhookMessage: Sendable {
 
     /// Lower-case hex of HMAC-SHA256 over timestamp, a dot and the body.
     static func signature(key: [UInt8], timestamp: String, body: [UInt8]) -> String {
-        hexadecimal(hmac(key: key, Array(timestamp.utf8) + [UInt8(ascii: ".")] + body))
-    }
-
-    static func hmac(key: [UInt8], _ message: [UInt8]) -> [UInt8] {
-        let blockBytes = 64
-        var block = key.count > blockBytes ? SHA256Digest.of(key) : key
-        block += [UInt8](repeating: 0, count: blockBytes - block.count)
-        let inner = SHA256Digest.of(block.map { $0 ^ 0x36 } + message)
-        return SHA256Digest.of(block.map { $0 ^ 0x5C } + inner)
+        hexadecimal(SHA256Digest.hmac(key: key, Array(timestamp.utf8) + [UInt8(ascii: ".")] + body))
     }
 }

@@ -157,21 +157,16 @@ struct WebhookSender: Sendable {
         _ message: WebhookMessage, to target: WebhookTarget, on connection: HTTPConnection,
         completing answer: EventLoopPromise<WebhookAnswer>
     ) {
-        let host = target.port == (target.isTLS ? 443 : 80) ? target.host : "\(target.host):\(target.port)"
-        var lines = ["POST \(target.path) HTTP/1.1"] + message.headers.map { "\($0.name): \($0.value)" }
-        lines += ["host: \(host)", "content-length: \(message.body.count)", "connection: close"]
-        guard lines.allSatisfy({ $0.utf8.allSatisfy { $0 >= 0x20 } }) else {
-            return answer.fail(WebhookTarget.Problem(description: "its head would hold a control character"))
-        }
-        var bytes = ByteBuffer(string: lines.joined(separator: "\r\n") + "\r\n\r\n")
-        bytes.writeBytes(message.body)
-        connection.exchange(bytes) { result in
+        let request = HTTPRequest(
+            method: "POST", target: target.path, host: target.url.hostHeader,
+            headers: message.headers.map { ($0.name, $0.value) } + [("connection", "close")], body: message.body)
+        connection.exchange(request, timeout: nil).whenComplete { result in
             switch result {
             case .success(let response):
                 // As a date it is rare, and then the pauses of this side will do.
                 let pause = response.header("retry-after").flatMap { Int64($0) }
                 answer.succeed(WebhookAnswer(status: response.status, pauseSeconds: pause))
-            case .failure(.closed):
+            case .failure(ExchangeError.closed):
                 answer.fail(WebhookTarget.Problem(description: "the connection was closed without an answer"))
             case .failure(let error): answer.fail(error)
             }

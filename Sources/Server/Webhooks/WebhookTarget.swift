@@ -1,3 +1,4 @@
+import MnemeHTTPClient
 import NIOCore
 import NIOPosix
 import Operations
@@ -7,11 +8,12 @@ import Operations
 /// The connection goes to the very address that was checked, so that a name cannot stand for another machine a moment
 /// later. This code looks up no names, and lets nothing through that `WebhookURL` refuses.
 struct WebhookTarget: Sendable {
-    var host: String
-    var port: Int
-    var isTLS: Bool
+    let url: HTTPURL
+    var host: String { url.host }
+    var port: Int { url.endpoint.port }
+    var isTLS: Bool { url.isTLS }
     /// Path and query.
-    var path: String
+    var path: String { url.target }
     /// 4 or 16 bytes when the host is an address and no name.
     var literal: [UInt8]?
 
@@ -20,13 +22,7 @@ struct WebhookTarget: Sendable {
     }
 
     init(url: String) throws(Problem) {
-        if let reason = WebhookURL.problem(url) { throw Problem(description: reason) }
-        let parts = WebhookURL.parts(url)
-        guard let parts else { throw Problem(description: "url has no valid host") }
-        isTLS = parts.isTLS
-        host = parts.host
-        port = parts.port ?? (parts.isTLS ? 443 : 80)
-        path = parts.path
+        do { self.url = try WebhookURL.parse(url) } catch { throw Problem(description: error.description) }
         literal = IPAddress.v4(host)
         if host.hasPrefix("[") { literal = IPAddress.v6(String(host.dropFirst().dropLast())) }
     }

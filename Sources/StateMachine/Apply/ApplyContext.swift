@@ -62,7 +62,7 @@ final class ApplyContext {
     init(database: Database, options: StoreOptions) throws(StoreError) {
         self.database = database
         self.statements = try ApplyStatements(database)
-        self.digest = try StateDigest()
+        self.digest = StateDigest()
         self.meta = try Meta.read(database)
         self.keptOutcomes = try OutcomeLedger(database, options: options)
         self.index = meta.applied.index
@@ -96,7 +96,7 @@ final class ApplyContext {
         let getsChanges = !meta.hasChanges && wanted >= Schema.changesVersion
         meta.schemaVersion = wanted
         if getsChanges { try mendRowsBesideMemories() }
-        try digest.migrated(to: wanted)
+        digest.migrated(to: wanted)
         try countChanges()
         if getsChanges { try beginRowMigration() }
     }
@@ -121,7 +121,7 @@ final class ApplyContext {
         let outcome: [UInt8]
         var configuration = meta.applied.configuration
         if case .configuration(let level) = entry.kind {
-            try digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)
+            digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)
             configuration = try keep(configuration: entry.command)
             try migrate(toLevel: level)
             if level >= FeatureLevel.rules, !meta.hasRules { try addRuleTables() }
@@ -130,7 +130,7 @@ final class ApplyContext {
             if level >= FeatureLevel.integrity, !meta.hasIntegrityRules { try addIntegrityTables() }
             outcome = OutcomeCodec.encode(.none)
         } else if entry.command.isEmpty {
-            try digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)
+            digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)
             outcome = OutcomeCodec.encode(.none)
         } else {
             let envelope: CommandEnvelope
@@ -142,11 +142,11 @@ final class ApplyContext {
             entryTime = envelope.timeNanoseconds
             // From the first agreement on, no single clock moves the store's time.
             if agreedTime.agreedRound == 0 { logTime = max(logTime, entryTime) }
-            try digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)
+            digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)
             outcome = try execute(envelope)
         }
         meta.applied = AppliedState(
-            index: index, term: entry.term, digest: try digest.finish(), logTimeNanoseconds: logTime,
+            index: index, term: entry.term, digest: digest.finish(), logTimeNanoseconds: logTime,
             configuration: configuration)
         digests.append(RecentDigests.Entry(index: index, digest: meta.applied.digest))
         return outcome
@@ -170,7 +170,7 @@ final class ApplyContext {
         try statement.bind(1, Int64(bitPattern: index))
         try statement.bind(2, bytes)
         try statement.run()
-        try digest.configurationWritten(bytes)
+        digest.configurationWritten(bytes)
         return StoredConfiguration(index: index, bytes: bytes)
     }
 

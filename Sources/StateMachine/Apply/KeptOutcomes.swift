@@ -95,7 +95,7 @@ extension ApplyContext {
         try statement.bind(4, logTime)
         try statement.bind(5, outcome)
         try statement.run()
-        try digest.outcomeWritten(number: number, idempotency, loggedAt: logTime, outcome: outcome)
+        digest.outcomeWritten(number: number, idempotency, loggedAt: logTime, outcome: outcome)
         keptOutcomes.rows += 1
         keptOutcomes.outcomeBytes += Int64(outcome.count)
         keptOutcomes.owners.add(key: idempotency.key, rows: 1, bytes: Int64(outcome.count))
@@ -140,7 +140,7 @@ extension ApplyContext {
                 try statements.restampOutcome.bind(1, kept.number)
                 try statements.restampOutcome.bind(2, logTime)
                 try statements.restampOutcome.run()
-                try digest.outcomeWritten(
+                digest.outcomeWritten(
                     number: kept.number, kept.request, loggedAt: logTime, outcome: kept.outcome)
             }
             guard let end = page.last?.number, page.count == Self.restampedTogether else { break }
@@ -154,7 +154,7 @@ extension ApplyContext {
         if let key { keptOutcomes.owners.add(key: key, rows: -1, bytes: -outcomeBytes) }
         try statements.deleteOutcome.bind(1, number)
         try statements.deleteOutcome.run()
-        try digest.outcomeRemoved(number: number)
+        digest.outcomeRemoved(number: number)
         keptOutcomes.rows -= 1
         keptOutcomes.outcomeBytes -= outcomeBytes
         if keptOutcomes.oldest?.number == number {

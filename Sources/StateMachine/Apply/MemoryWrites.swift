@@ -12,7 +12,7 @@ extension ApplyContext {
         try removeText(existing)
         try statements.deleteMemory.bind(1, existing.row)
         try statements.deleteMemory.run()
-        try digest.memoryRemoved(row: existing.row, id: existing.memory.id)
+        digest.memoryRemoved(row: existing.row, id: existing.memory.id)
         try forgetVector(row: existing.row)
         try removeNameKey(row: existing.row)
         try removeLinks(of: existing.memory.id)
@@ -58,7 +58,7 @@ extension ApplyContext {
         try statement.bind(19, memory.createdAt)
         try statement.run()
         try addText(row: row, memory, tagsText: tagsText)
-        try digest.memoryWritten(row: row, memory)
+        digest.memoryWritten(row: row, memory)
         try vectorize(newRow: row, memory)
         try addNameKey(row: row, memory)
         try noteLocalVersion(memory)
@@ -83,7 +83,7 @@ extension ApplyContext {
         }
         try statement.run()
         if textChanged { try addText(row: existing.row, memory, tagsText: tagsText) }
-        try digest.memoryWritten(row: existing.row, memory)
+        digest.memoryWritten(row: existing.row, memory)
         try vectorize(row: existing.row, memory, over: old)
         if moved {
             writtenTexts = nil

@@ -46,7 +46,7 @@ extension ApplyContext {
             .optional(memory.expiresAt),
         ])
         try statement.run()
-        try digest.memoryWritten(row: row.row, memory)
+        digest.memoryWritten(row: row.row, memory)
         changes.append(.written(row: row.row, RowFacts(memory)))
         return mended
     }

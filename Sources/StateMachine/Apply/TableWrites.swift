@@ -6,18 +6,18 @@ extension ApplyContext {
     /// - Parameter values: all columns, the key first.
     func insert(_ table: Table, _ values: [Value]) throws(StoreError) {
         try run(table.insertSQL, values)
-        try digest.add(.rowWritten, table, values)
+        digest.add(.rowWritten, table, values)
     }
 
     /// The row with this key exists.
     func update(_ table: Table, _ values: [Value]) throws(StoreError) {
         try run(table.updateSQL, values)
-        try digest.add(.rowWritten, table, values)
+        digest.add(.rowWritten, table, values)
     }
 
     func remove(_ table: Table, key: [Value]) throws(StoreError) {
         try run(table.removeSQL, key)
-        try digest.add(.rowRemoved, table, key)
+        digest.add(.rowRemoved, table, key)
     }
 
     func has(_ table: Table, key: [Value]) throws(StoreError) -> Bool {

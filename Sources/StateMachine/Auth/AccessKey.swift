@@ -56,7 +56,7 @@ public struct AccessKey: CommandBody {
     init(from reader: inout ByteReader) throws(CodecError) {
         guard let known = Proof(rawValue: try reader.byte("proof")) else { throw reader.failure("proof: unknown") }
         proof = known
-        hash = try reader.blob("hash", max: SHA256.byteCount)
+        hash = try reader.blob("hash", max: SHA256Digest.byteCount)
         agentID = try reader.text("agent", max: 256)
         grants = try reader.bodies("grants", countMax: Grant.countMax, as: Grant.self)
         limits.requestsPerSecond = try reader.integer("requests")

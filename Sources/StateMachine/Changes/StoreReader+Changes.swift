@@ -191,17 +191,6 @@ extension StoreReader {
         try statement.bind(1, id)
         return try statement.step() ? ArchivedMemory(statement).memory : nil
     }
-
-    /// Whether the link is there, whatever its times.
-    public func hasLink(_ key: LinkKey) throws(StoreError) -> Bool {
-        let statement = try database.statement(
-            "SELECT 1 FROM links WHERE source_id = ?1 AND target_id = ?2 AND relation = ?3")
-        defer { statement.reset() }
-        try statement.bind(1, key.sourceID)
-        try statement.bind(2, key.targetID)
-        try statement.bind(3, key.relation)
-        return try statement.step()
-    }
 }
 
 extension Change {

@@ -23,8 +23,7 @@ extension StoreReader {
     public func tableDigests() throws(StoreError) -> [TableDigest] {
         var found: [TableDigest] = []
         for (table, key) in tables {
-            let hash = try SHA256()
-            try hash.begin()
+            let hash = SHA256Digest()
             var line = ByteWriter(capacity: 4_096)
             var rows = 0
             let statement = try database.statement("SELECT * FROM \(table) ORDER BY \(key)")
@@ -32,10 +31,10 @@ extension StoreReader {
             while try statement.step() {
                 line.removeAll()
                 statement.writeColumns(to: &line)
-                try hash.add(line.bytes)
+                hash.add(line.bytes)
                 rows += 1
             }
-            found.append(TableDigest(table: table, rows: rows, digest: try hash.finish()))
+            found.append(TableDigest(table: table, rows: rows, digest: hash.finish()))
         }
         return found
     }
@@ -53,15 +52,15 @@ extension StoreReader {
         try statement.bind([
             .integer(Int64(min(max(0, limit), StoreReader.rowDigestsMax))), .integer(Int64(max(0, offset))),
         ])
-        let hash = try SHA256()
+        let hash = SHA256Digest()
         var line = ByteWriter(capacity: 4_096)
         var found: [RowDigest] = []
         while try statement.step() {
             line.removeAll()
             statement.writeColumns(to: &line)
-            try hash.begin()
-            try hash.add(line.bytes)
-            found.append(RowDigest(key: statement.text(0), digest: try hash.finish()))
+            hash.reset()
+            hash.add(line.bytes)
+            found.append(RowDigest(key: statement.text(0), digest: hash.finish()))
         }
         return found
     }

@@ -47,6 +47,6 @@ extension ApplyContext {
         try database.execute("UPDATE meta SET schema_version = \(version) WHERE one = 1")
         meta.schemaVersion = version
         database.schemaVersion = version
-        try digest.migrated(to: version)
+        digest.migrated(to: version)
     }
 }

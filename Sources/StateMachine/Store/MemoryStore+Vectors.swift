@@ -11,13 +11,8 @@ extension MemoryStore {
     static func vectorPath(_ generation: Generation, model: VectorModel) throws(StoreError) -> String? {
         let directory = generation.directory
         guard !directory.files.isSingleThreaded else { return nil }
-        let hash = try SHA256()
-        try hash.begin()
-        try hash.add(Array(model.tag.utf8))
-        let name = try hash.finish().prefix(8).map { byte in
-            String(byte >> 4, radix: 16) + String(byte & 15, radix: 16)
-        }
-        return directory.generationPath(generation.number) + "/" + vectorPrefix + name.joined() + ".hnsw"
+        let name = hexadecimal(SHA256Digest.of(Array(model.tag.utf8)).prefix(8))
+        return directory.generationPath(generation.number) + "/" + vectorPrefix + name + ".hnsw"
     }
 
     private static let vectorPrefix = "vectors-"

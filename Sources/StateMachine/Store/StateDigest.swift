@@ -1,10 +1,10 @@
-/// The rolling digest of the replicated state: after entry i it is SHA-256 over the digest after i-1, i, the state
-/// machine's time, and every row that entry i wrote.
+/// The rolling digest of the replicated state: after eni it is SHA-256 over the digest after i-1, i, the state
+/// machine's time, and every row that eni wrote.
 ///
 /// Batch and transaction boundaries differ between nodes, so they must never affect the digest.
 struct StateDigest {
     /// Digest of an empty store.
-    static let initial = [UInt8](repeating: 0, count: SHA256.byteCount)
+    static let initial = [UInt8](repeating: 0, count: SHA256Digest.byteCount)
 
     enum Mark: UInt8 {
         case memoryWritten = 1
@@ -19,53 +19,53 @@ struct StateDigest {
         case migrated = 10
     }
 
-    /// Bytes gathered before they are hashed: one entry may change any number of rows.
+    /// Bytes gathered before they are hashed: one enmay change any number of rows.
     private static let gatheredBytesMax = 64 << 10
 
-    private let hash: SHA256
+    private let hash = SHA256Digest()
     private var effects = ByteWriter(capacity: 4096)
     /// How much was hashed for all entries together.
     private(set) var takenBytes = 0
 
-    init() throws(StoreError) { hash = try SHA256() }
+    init() {}
 
-    mutating func begin(previous: [UInt8], index: UInt64, logTimeNanoseconds: Int64) throws(StoreError) {
-        try hash.begin()
+    mutating func begin(previous: [UInt8], index: UInt64, logTimeNanoseconds: Int64) {
+        hash.reset()
         effects.removeAll()
         effects.blob(previous)
         effects.fixed64(index)
         effects.fixed64(UInt64(bitPattern: logTimeNanoseconds))
     }
 
-    mutating func finish() throws(StoreError) -> [UInt8] {
-        try hash.add(effects.bytes)
+    mutating func finish() -> [UInt8] {
+        hash.add(effects.bytes)
         takenBytes += effects.bytes.count
-        return try hash.finish()
+        return hash.finish()
     }
 
-    private mutating func hashIfLarge() throws(StoreError) {
+    private mutating func hashIfLarge() {
         guard effects.bytes.count >= Self.gatheredBytesMax else { return }
-        try hash.add(effects.bytes)
+        hash.add(effects.bytes)
         takenBytes += effects.bytes.count
         effects.removeAll()
     }
 
-    mutating func memoryWritten(row: Int64, _ memory: Memory) throws(StoreError) {
+    mutating func memoryWritten(row: Int64, _ memory: Memory) {
         effects.byte(Mark.memoryWritten.rawValue)
         effects.signed(row)
         OutcomeCodec.write(memory, to: &effects)
-        try hashIfLarge()
+        hashIfLarge()
     }
 
-    mutating func memoryRemoved(row: Int64, id: String) throws(StoreError) {
+    mutating func memoryRemoved(row: Int64, id: String) {
         effects.byte(Mark.memoryRemoved.rawValue)
         effects.signed(row)
         effects.text(id)
-        try hashIfLarge()
+        hashIfLarge()
     }
 
     /// Only what a touch can change; the rest of the row went in when it was written.
-    mutating func memoryTouched(row: Int64, _ touched: TouchedColumns) throws(StoreError) {
+    mutating func memoryTouched(row: Int64, _ touched: TouchedColumns) {
         effects.byte(Mark.memoryTouched.rawValue)
         effects.signed(row)
         effects.byte(touched.tier.rawValue)
@@ -75,52 +75,52 @@ struct StateDigest {
         effects.text(touched.lastAccessedAt)
         effects.optional(touched.expiresAt) { $0.text($1) }
         effects.fixed64(touched.version)
-        try hashIfLarge()
+        hashIfLarge()
     }
 
-    mutating func registerWritten(key: String, version: UInt64, value: [UInt8]) throws(StoreError) {
+    mutating func registerWritten(key: String, version: UInt64, value: [UInt8]) {
         effects.byte(Mark.registerWritten.rawValue)
         effects.text(key)
         effects.fixed64(version)
         effects.blob(value)
-        try hashIfLarge()
+        hashIfLarge()
     }
 
     mutating func outcomeWritten(
         number: Int64, _ idempotency: Idempotency, loggedAt: Int64, outcome: [UInt8]
-    ) throws(StoreError) {
+    ) {
         effects.byte(Mark.outcomeWritten.rawValue)
         effects.signed(number)
         effects.text(idempotency.key)
         effects.blob(idempotency.requestDigest)
         effects.signed(loggedAt)
         effects.blob(outcome)
-        try hashIfLarge()
+        hashIfLarge()
     }
 
-    mutating func configurationWritten(_ bytes: [UInt8]) throws(StoreError) {
+    mutating func configurationWritten(_ bytes: [UInt8]) {
         effects.byte(Mark.configurationWritten.rawValue)
         effects.blob(bytes)
-        try hashIfLarge()
+        hashIfLarge()
     }
 
-    mutating func migrated(to schemaVersion: Int64) throws(StoreError) {
+    mutating func migrated(to schemaVersion: Int64) {
         effects.byte(Mark.migrated.rawValue)
         effects.signed(schemaVersion)
-        try hashIfLarge()
+        hashIfLarge()
     }
 
     /// A row of one of the tables of feature level 2.
-    mutating func add(_ mark: Mark, _ table: Table, _ values: [Value]) throws(StoreError) {
+    mutating func add(_ mark: Mark, _ table: Table, _ values: [Value]) {
         effects.byte(mark.rawValue)
         effects.byte(table.number)
         for value in values { effects.value(value) }
-        try hashIfLarge()
+        hashIfLarge()
     }
 
-    mutating func outcomeRemoved(number: Int64) throws(StoreError) {
+    mutating func outcomeRemoved(number: Int64) {
         effects.byte(Mark.outcomeRemoved.rawValue)
         effects.signed(number)
-        try hashIfLarge()
+        hashIfLarge()
     }
 }

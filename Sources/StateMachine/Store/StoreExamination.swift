@@ -51,10 +51,9 @@ extension MemoryStore {
     /// SHA-256 over every row of every replicated table, in the order of their keys. Unlike the rolling digest it sees
     /// what is there, not what was done, so it differs as soon as a row is lost, doubled or damaged. Apply lane only.
     public func contentDigest() throws(StoreError) -> [UInt8] {
-        let hash = try SHA256()
-        try hash.begin()
-        try eachRow { line throws(StoreError) in try hash.add(line) }
-        return try hash.finish()
+        let hash = SHA256Digest()
+        try eachRow { hash.add($0) }
+        return hash.finish()
     }
 
     /// Every row of every replicated table as bytes: equal for equal stores, whatever their files look like. Apply lane

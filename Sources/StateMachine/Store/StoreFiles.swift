@@ -66,16 +66,15 @@ extension StoreFiles {
 
     /// SHA-256 of a whole file, read in pieces.
     func digest(_ path: String) throws(StoreError) -> [UInt8] {
-        let hash = try SHA256()
-        try hash.begin()
+        let hash = SHA256Digest()
         let size = try size(path)
         var offset: UInt64 = 0
         while offset < size {
             let count = min(size - offset, 1 << 18)
-            try hash.add(try readPiece(path, atBytes: offset, count: Int(count)))
+            hash.add(try readPiece(path, atBytes: offset, count: Int(count)))
             offset += count
         }
-        return try hash.finish()
+        return hash.finish()
     }
 
     /// Removes a directory that holds only files.

@@ -25,9 +25,6 @@ struct Candidate {
     var isExpanded: Bool { word & 1 == 1 }
 
     @inline(__always)
-    var expanded: Candidate { Candidate(word: word | 1) }
-
-    @inline(__always)
     var unexpanded: Candidate { Candidate(word: word & ~1) }
 }
 
@@ -99,8 +96,6 @@ struct CandidatePool {
         }
         count = kept
     }
-
-    mutating func keepFirst(_ kept: Int) { count = min(count, max(0, kept)) }
 }
 
 /// Candidates whose neighbours are still to be looked at: a binary heap, best on top.

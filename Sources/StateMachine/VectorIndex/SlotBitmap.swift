@@ -30,12 +30,6 @@ public struct SlotBitmap: Sendable, Equatable {
 
     public var count: Int { words.reduce(0) { $0 + $1.nonzeroBitCount } }
 
-    /// Keeps only the slots that are also in `other`.
-    public mutating func formIntersection(_ other: SlotBitmap) {
-        if words.count > other.words.count { words.removeLast(words.count - other.words.count) }
-        for index in words.indices { words[index] &= other.words[index] }
-    }
-
     /// Adds the slots of `other`.
     public mutating func formUnion(_ other: SlotBitmap) {
         let missing = other.words.count - words.count

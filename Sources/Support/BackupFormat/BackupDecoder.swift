@@ -1,3 +1,6 @@
+import MnemeCrypto
+import TextFormats
+
 /// Checks a backup while its bytes pass, in pieces of any size, and picks out those of the database.
 ///
 /// It holds the manifest and no more, so a backup may come from a socket or a pipe. Nothing that it has handed out may be
@@ -13,9 +16,9 @@ public struct BackupDecoder {
     private var frame: BackupFrame?
     /// What came before the end of the manifest.
     private var beginning: [UInt8] = []
-    private let hash: RunningSHA256
+    private let hash = SHA256Digest()
 
-    public init() throws(BackupError) { hash = try RunningSHA256() }
+    public init() {}
 
     /// - Returns: the part of `piece` that belongs to the database.
     public mutating func take(_ piece: ArraySlice<UInt8>) throws(BackupError) -> ArraySlice<UInt8> {
@@ -26,7 +29,7 @@ public struct BackupDecoder {
         let head = next(of: &rest, until: frame.head.count)
         try compare(head, frame.head, at: 0, "the header of its database")
         let state = next(of: &rest, until: stateEnd)
-        try hash.add(state)
+        state.withUnsafeBytes { hash.add($0) }
         let tail = next(of: &rest, until: frame.wholeBytes)
         try compare(tail, frame.tail, at: stateEnd, "its manifest, or the list of checksums at its end,")
         guard rest.isEmpty else { throw .damaged("it goes on after its end at byte \(frame.wholeBytes)") }
@@ -40,7 +43,7 @@ public struct BackupDecoder {
             if manifest == nil { try requireOwnBeginning() }
             throw .truncated(bytes: takenBytes, wholeBytes: wholeBytes)
         }
-        let found = try hash.finish()
+        let found = hexadecimal(hash.finish())
         guard found == manifest.stateSHA256 else {
             throw .damaged("its database has the SHA-256 \(found), and its manifest says \(manifest.stateSHA256)")
         }
@@ -79,7 +82,7 @@ public struct BackupDecoder {
         guard takenBytes == TarHeader.blockBytes + bytes else { return }
         let written = Array(beginning[TarHeader.blockBytes...])
         let manifest = try BackupManifest(parsing: written)
-        let frame = try BackupFrame(manifest, written: written)
+        let frame = BackupFrame(manifest, written: written)
         try compare(beginning[...], frame.head, at: 0, "its manifest, or the header of it,")
         self.manifest = manifest
         self.frame = frame

@@ -6,7 +6,6 @@ public enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
     case truncated(bytes: Int, wholeBytes: Int?)
     case damaged(String)
     case laterFormat(Int)
-    case hashUnavailable
 
     public var description: String {
         switch self {
@@ -17,7 +16,6 @@ public enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
         case .damaged(let reason): "is damaged: \(reason)"
         case .laterFormat(let format):
             "has format \(format), and this build reads format \(BackupManifest.format): use a newer build"
-        case .hashUnavailable: "cannot be checked: libcrypto does not compute SHA-256"
         }
     }
 }

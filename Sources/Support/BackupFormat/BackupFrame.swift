@@ -1,4 +1,6 @@
 import JSON
+import MnemeCrypto
+import TextFormats
 
 /// All bytes of a backup but those of its database.
 ///
@@ -15,21 +17,20 @@ public struct BackupFrame: Sendable {
     /// The size of the whole backup.
     public let wholeBytes: Int
 
-    public init(_ manifest: BackupManifest) throws(BackupError) {
-        try self.init(manifest, written: JSONValue.object(manifest.document).encoded() + [UInt8(ascii: "\n")])
+    public init(_ manifest: BackupManifest) {
+        self.init(manifest, written: JSONValue.object(manifest.document).encoded() + [UInt8(ascii: "\n")])
     }
 
     /// - Parameter written: the manifest as the file has it, which may be with fields of a later build.
-    init(_ manifest: BackupManifest, written: [UInt8]) throws(BackupError) {
+    init(_ manifest: BackupManifest, written: [UInt8]) {
         func header(_ name: String, _ bytes: Int) -> [UInt8] {
             TarHeader.encode(name: name, bytes: bytes, seconds: manifest.createdSeconds)
         }
         func member(_ name: String, _ content: [UInt8]) -> [UInt8] {
             header(name, content.count) + content + TarHeader.padding(after: content.count)
         }
-        let hash = try RunningSHA256()
-        try hash.add(written[...])
-        let sums = "\(try hash.finish())  \(Self.manifestName)\n\(manifest.stateSHA256)  \(Self.stateName)\n"
+        let manifestSHA256 = hexadecimal(SHA256Digest.of(written))
+        let sums = "\(manifestSHA256)  \(Self.manifestName)\n\(manifest.stateSHA256)  \(Self.stateName)\n"
         head = member(Self.manifestName, written) + header(Self.stateName, manifest.stateBytes)
         tail = TarHeader.padding(after: manifest.stateBytes) + member("SHA256SUMS", Array(sums.utf8)) + TarHeader.end
         wholeBytes = head.count + manifest.stateBytes + tail.count

@@ -17,11 +17,13 @@ public enum ExchangeError: Error, Hashable, Sendable, CustomStringConvertible {
     case bodyTooLarge(bytesMax: Int)
     /// More requests wait on this connection than it takes.
     case queueFull(requestsMax: Int)
+    /// The request is not valid HTTP and was not sent.
+    case invalidRequest(String)
 
     /// Whether the node may have acted on the request.
     public var mayHaveTakenEffect: Bool {
         switch self {
-        case .connectFailed, .tlsRefused, .queueFull: false
+        case .connectFailed, .tlsRefused, .queueFull, .invalidRequest: false
         case .closed(let afterSending): afterSending
         case .timedOut, .malformed, .bodyTooLarge, .tlsFailed: true
         }
@@ -37,6 +39,7 @@ public enum ExchangeError: Error, Hashable, Sendable, CustomStringConvertible {
         case .malformed(let reason): "the answer is not valid HTTP: \(reason)"
         case .bodyTooLarge(let bytesMax): "the answer is larger than \(bytesMax) bytes"
         case .queueFull(let requestsMax): "more than \(requestsMax) requests wait on one connection"
+        case .invalidRequest(let reason): "the request cannot be sent: \(reason)"
         }
     }
 }

@@ -1,24 +1,25 @@
 import MnemeTLSInterface
+import NIOCore
+import NIOHTTP1
+
 /// The client's end of one HTTP/1.1 connection: one request on the wire, the others wait in order.
 ///
 /// Every request gets its answer or a failure: when the connection ends, all that remain fail. The handler may only be
 /// used on its event loop.
-import NIOCore
-
 final class ExchangeHandler: ChannelInboundHandler {
-    typealias InboundIn = ByteBuffer
-    typealias OutboundOut = ByteBuffer
+    typealias InboundIn = HTTPClientResponsePart
     typealias Completion = (Result<HTTPResponse, ExchangeError>) -> Void
 
     private struct Exchange {
-        var request: ByteBuffer
+        var request: HTTPRequest
         var completion: Completion
         var timeout: Scheduled<Void>?
     }
 
-    private let queuedRequestsMax: Int
-    private var parser: ResponseParser
-    private var received = ByteBuffer()
+    let codec: ClientCodec
+    private let limits: HTTPConnection.Limits
+    /// The response that is being received, with the body length that it announced.
+    private var incoming: (response: HTTPResponse, declaredBytes: Int, keepsAlive: Bool)?
     private var current: Exchange?
     private var waiting = CircularBuffer<Exchange>()
     private var context: ChannelHandlerContext?
@@ -26,9 +27,8 @@ final class ExchangeHandler: ChannelInboundHandler {
     private var isPrivate = false
 
     init(limits: HTTPConnection.Limits) {
-        queuedRequestsMax = limits.queuedRequestsMax
-        parser = ResponseParser(bodyBytesMax: limits.responseBytesMax)
-        parser.readsBody = limits.readsBody
+        self.limits = limits
+        codec = ClientCodec(limits: limits)
     }
 
     func handlerAdded(context: ChannelHandlerContext) { self.context = context }
@@ -38,15 +38,15 @@ final class ExchangeHandler: ChannelInboundHandler {
     }
 
     /// Sends now, or when the requests before this one are answered. On the event loop only.
-    func exchange(_ request: ByteBuffer, timeout: TimeAmount?, completion: @escaping Completion) {
+    func exchange(_ request: HTTPRequest, timeout: TimeAmount?, completion: @escaping Completion) {
         guard let context, context.channel.isActive, failure == nil else {
             // The handshake may have failed before anybody asked.
             if let failure, case .tlsFailed = failure { return completion(.failure(failure)) }
             if let failure, case .tlsRefused = failure { return completion(.failure(failure)) }
             return completion(.failure(.closed(afterSending: false)))
         }
-        guard waiting.count < queuedRequestsMax else {
-            completion(.failure(.queueFull(requestsMax: queuedRequestsMax)))
+        guard waiting.count < limits.queuedRequestsMax else {
+            completion(.failure(.queueFull(requestsMax: limits.queuedRequestsMax)))
             return
         }
         var exchange = Exchange(request: request, completion: completion, timeout: nil)
@@ -65,48 +65,65 @@ final class ExchangeHandler: ChannelInboundHandler {
 
     private func send(_ exchange: Exchange, context: ChannelHandlerContext) {
         current = exchange
-        context.writeAndFlush(wrapOutboundOut(exchange.request), promise: nil)
+        do { try codec.write(exchange.request, context: context) } catch { end(error) }
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        var bytes = unwrapInboundIn(data)
-        if received.readableBytes == 0 {
-            received = bytes
-        } else {
-            received.writeBuffer(&bytes)
-        }
         do throws(ExchangeError) {
-            while received.readableBytes > 0, let response = try parser.next(&received) {
-                guard current != nil else { throw .malformed("an answer that nobody asked for") }
-                answer(response, context: context)
+            switch unwrapInboundIn(data) {
+            case .head(let head): try receive(head, context: context)
+            case .body(let chunk): try receive(chunk)
+            case .end:
+                guard let (response, _, keepsAlive) = incoming.take() else { return }
+                complete(with: response, keepsAlive: keepsAlive, context: context)
             }
-            if received.readableBytes == 0 { received = ByteBuffer() }
         } catch {
             end(error)
         }
     }
 
-    private func answer(_ response: HTTPResponse, context: ChannelHandlerContext) {
-        guard let exchange = current else { return }
-        current = nil
-        exchange.timeout?.cancel()
-        if parser.closesAfterResponse {
-            exchange.completion(.success(response))
-            end(.closed(afterSending: false))
-            return
+    private func receive(_ head: HTTPResponseHead, context: ChannelHandlerContext) throws(ExchangeError) {
+        guard limits.readsBody else { return complete(with: HTTPResponse(head), keepsAlive: false, context: context) }
+        try ClientCodec.checkTransferEncoding(of: head)
+        let response = HTTPResponse(head)
+        let declaredBytes = response.header("content-length").flatMap { Int($0) } ?? 0
+        incoming = (response, declaredBytes, head.isKeepAlive && head.status != .switchingProtocols)
+    }
+
+    private func receive(_ chunk: ByteBuffer) throws(ExchangeError) {
+        // Taken out of the property, so that appending does not copy the body.
+        guard var partial = incoming.take() else { return }
+        let receivedBytes = partial.response.body.readableBytes
+        guard max(partial.declaredBytes, receivedBytes + chunk.readableBytes) <= limits.responseBytesMax else {
+            throw .bodyTooLarge(bytesMax: limits.responseBytesMax)
         }
-        // The next request leaves before the caller looks at this answer.
-        if let next = waiting.popFirst() { send(next, context: context) }
+        if receivedBytes == 0 {
+            partial.response.body = chunk
+        } else {
+            partial.response.body.writeImmutableBuffer(chunk)
+        }
+        incoming = partial
+    }
+
+    private func complete(with response: HTTPResponse, keepsAlive: Bool, context: ChannelHandlerContext) {
+        guard let exchange = current.take() else { return }
+        exchange.timeout?.cancel()
+        if !keepsAlive {
+            end(.closed(afterSending: false))
+        } else if let next = waiting.popFirst() {
+            // The next request leaves before the caller looks at this response.
+            send(next, context: context)
+        }
         exchange.completion(.success(response))
     }
 
     func channelInactive(context: ChannelHandlerContext) {
-        if let response = parser.finish(&received) { answer(response, context: context) }
         failAll(.closed(afterSending: true))
         context.fireChannelInactive()
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        if let failure = ClientCodec.failure(for: error) { return end(failure) }
         // Many servers hang up without the last word of TLS, which is no more than a connection that closed.
         guard let error = error as? any SecurityFailure, !error.isTruncation else {
             return end(.closed(afterSending: true))
@@ -127,6 +144,7 @@ final class ExchangeHandler: ChannelInboundHandler {
 
     private func failAll(_ error: ExchangeError) {
         if failure == nil { failure = error }
+        incoming = nil
         if let exchange = current {
             current = nil
             exchange.timeout?.cancel()

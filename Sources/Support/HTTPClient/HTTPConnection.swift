@@ -1,16 +1,17 @@
 import MnemeTLSInterface
-/// One keep-alive HTTP/1.1 connection to one node.
-///
-/// Retrying and choosing endpoints are left to `MemoryClient`.
 import NIOCore
 import NIOPosix
 
+// `open` and `strerror` come from the C library.
 #if canImport(Glibc)
 import Glibc
 #elseif canImport(Darwin)
 import Darwin
 #endif
 
+/// One keep-alive HTTP/1.1 connection to one node.
+///
+/// Retrying and choosing endpoints are left to `MemoryClient`.
 public final class HTTPConnection: Sendable {
     public struct Limits: Hashable, Sendable {
         /// Body bytes of one response.
@@ -68,7 +69,9 @@ public final class HTTPConnection: Sendable {
                     if let (tls, host) = security {
                         try channel.pipeline.syncOperations.addHandler(tls.clientHandler(host: host))
                     }
-                    try channel.pipeline.syncOperations.addHandler(ExchangeHandler(limits: limits))
+                    let handler = ExchangeHandler(limits: limits)
+                    try handler.codec.install(in: channel.pipeline.syncOperations)
+                    try channel.pipeline.syncOperations.addHandler(handler)
                 }
             }
         return dial(endpoint, with: bootstrap).hop(to: eventLoop).flatMapThrowing { channel in
@@ -109,19 +112,49 @@ public final class HTTPConnection: Sendable {
         _ requestBytes: ByteBuffer, timeout: TimeAmount? = nil,
         completion: @escaping (Result<HTTPResponse, ExchangeError>) -> Void
     ) {
-        handler.value.exchange(requestBytes, timeout: timeout, completion: completion)
+        handler.value.exchange(HTTPRequest(encoded: requestBytes), timeout: timeout, completion: completion)
     }
 
     /// The same from anywhere, as a future; fails with `ExchangeError`.
     public func exchange(_ requestBytes: ByteBuffer, timeout: TimeAmount?) -> EventLoopFuture<HTTPResponse> {
+        exchange(HTTPRequest(encoded: requestBytes), timeout: timeout)
+    }
+
+    /// Sends a request from any thread. The future fails with `ExchangeError`.
+    package func exchange(_ request: HTTPRequest, timeout: TimeAmount?) -> EventLoopFuture<HTTPResponse> {
         let promise = eventLoop.makePromise(of: HTTPResponse.self)
         let start: @Sendable () -> Void = {
-            self.exchange(requestBytes, timeout: timeout) { result in
+            self.handler.value.exchange(request, timeout: timeout) { result in
                 promise.completeWith(result.mapError { $0 as any Error })
             }
         }
         if eventLoop.inEventLoop { start() } else { eventLoop.execute(start) }
         return promise.futureResult
+    }
+
+    package func response(to request: HTTPRequest, timeout: TimeAmount) async throws(ExchangeError) -> HTTPResponse {
+        do { return try await exchange(request, timeout: timeout).get() } catch {
+            throw error as? ExchangeError ?? .malformed("\(error)")
+        }
+    }
+
+    /// Runs `attempt`, and runs it again if a reused connection turns out to be closed. A server may close an idle
+    /// connection just as it is used, which says nothing about the server's health.
+    /// - Parameters:
+    ///   - isReused: whether the first attempt uses a connection that was already open.
+    ///   - isRepeatable: whether the server may receive the request twice.
+    package static func retryingIfStale(
+        isReused: Bool, isRepeatable: Bool, isolation: isolated (any Actor)? = #isolation,
+        _ attempt: (_ isRetry: Bool) async throws(ExchangeError) -> HTTPResponse
+    ) async throws(ExchangeError) -> HTTPResponse {
+        do { return try await attempt(false) } catch let first {
+            guard isReused, !Task.isCancelled, case .closed(let afterSending) = first, isRepeatable || !afterSending
+            else { throw first }
+            do { return try await attempt(true) } catch {
+                // A failure to reconnect does not undo what the first attempt may have done.
+                throw first.mayHaveTakenEffect && !error.mayHaveTakenEffect ? first : error
+            }
+        }
     }
 
     /// Closes; requests that wait fail with `ExchangeError.closed`.

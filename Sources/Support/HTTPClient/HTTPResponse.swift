@@ -1,52 +1,50 @@
 import NIOCore
+import NIOHTTP1
 
-/// A response as it came: status, head bytes and body, without copies.
-///
-/// A header is parsed only when somebody asks for it, because the load generator pays for every one.
+/// The status, headers and body of a response.
 public struct HTTPResponse: Sendable {
     public var status: Int
-    /// Status line and header lines, each with its CRLF, and the empty line.
-    public var head: ByteBuffer
-    /// Decoded when it came in chunks.
+    /// Without the framing of chunks.
     public var body: ByteBuffer
+    private var headers = HTTPHeaders()
 
     public init(status: Int, head: ByteBuffer, body: ByteBuffer) {
         self.status = status
-        self.head = head
         self.body = body
+        self.head = head
+    }
+
+    init(_ head: HTTPResponseHead) {
+        status = Int(head.status.code)
+        headers = head.headers
+        body = ByteBuffer()
+    }
+
+    /// The status line and the header lines, each with its CRLF, and the empty line.
+    public var head: ByteBuffer {
+        get {
+            let reason = HTTPResponseStatus(statusCode: status).reasonPhrase
+            return ByteBuffer(startLine: "HTTP/1.1 \(status) \(reason)", headers: headers)
+        }
+        set {
+            let lines = String(buffer: newValue).split(whereSeparator: \.isNewline)
+            let fields = lines.map { $0.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false) }
+            headers = HTTPHeaders(fields.filter { $0.count == 2 }.map { (String($0[0]), Self.trimmed($0[1])) })
+        }
     }
 
     public var bodyBytes: [UInt8] { Array(body.readableBytesView) }
     public var bodyText: String { String(decoding: body.readableBytesView, as: UTF8.self) }
 
-    /// The first header of this name, ASCII case ignored; nil when absent.
-    public func header(_ name: String) -> String? {
-        let wanted = Array(name.utf8).map(HTTPResponse.lowercased)
-        return head.withUnsafeReadableBytes { bytes -> String? in
-            var start = 0
-            while start < bytes.count {
-                let end = bytes[start...].firstIndex(of: UInt8(ascii: "\n")) ?? bytes.count
-                if let value = HTTPResponse.value(of: wanted, line: bytes[start..<end]) { return value }
-                start = end + 1
-            }
-            return nil
-        }
-    }
+    /// The value of the first header with this name, ignoring ASCII case.
+    public func header(_ name: String) -> String? { headers.first(name: name).map { Self.trimmed($0[...]) } }
 
-    private static func value(of wanted: [UInt8], line: Slice<UnsafeRawBufferPointer>) -> String? {
-        guard let colon = line.firstIndex(of: UInt8(ascii: ":")), colon - line.startIndex == wanted.count,
-            line[line.startIndex..<colon].lazy.map(lowercased).elementsEqual(wanted)
-        else { return nil }
-        var first = colon + 1
-        var last = line.endIndex
-        while first < last, isBlank(line[first]) { first += 1 }
-        while last > first, isBlank(line[last - 1]) { last -= 1 }
-        return String(decoding: line[first..<last], as: UTF8.self)
-    }
+    /// The values of all headers with this name.
+    package func headers(named name: String) -> [String] { headers[name] }
 
-    private static func isBlank(_ byte: UInt8) -> Bool { byte == 0x20 || byte == 0x09 || byte == 0x0d }
-
-    static func lowercased(_ byte: UInt8) -> UInt8 {
-        byte >= UInt8(ascii: "A") && byte <= UInt8(ascii: "Z") ? byte | 0x20 : byte
+    private static func trimmed(_ value: Substring) -> String {
+        var value = value.drop { $0 == " " || $0 == "\t" }
+        while value.last == " " || value.last == "\t" { value.removeLast() }
+        return String(value)
     }
 }

@@ -20,18 +20,19 @@ public actor KeptConnection {
         limits = HTTPConnection.Limits(responseBytesMax: responseBytesMax)
     }
 
-    /// - Parameter timeoutMilliseconds: covers connecting and both tries.
+    /// Sends a request that is already encoded.
     public func exchange(_ request: ByteBuffer, timeoutMilliseconds: Int64) async throws(ExchangeError) -> HTTPResponse
     {
+        try await exchange(HTTPRequest(encoded: request), timeoutMilliseconds: timeoutMilliseconds)
+    }
+
+    /// - Parameter timeoutMilliseconds: covers connecting and both tries.
+    package func exchange(
+        _ request: HTTPRequest, timeoutMilliseconds: Int64
+    ) async throws(ExchangeError) -> HTTPResponse {
         let deadline = NIODeadline.now() + .milliseconds(timeoutMilliseconds)
-        let isReused = open?.isActive ?? false
-        do { return try await attempt(request, until: deadline) } catch {
-            guard isReused, !Task.isCancelled, case .closed = error else { throw error }
-            let first = error
-            do { return try await attempt(request, until: deadline) } catch {
-                // That nobody listens any more does not undo what the first try may have done.
-                throw first.mayHaveTakenEffect && !error.mayHaveTakenEffect ? first : error
-            }
+        return try await HTTPConnection.retryingIfStale(isReused: open?.isActive ?? false, isRepeatable: true) {
+            _ async throws(ExchangeError) in try await attempt(request, until: deadline)
         }
     }
 
@@ -40,14 +41,15 @@ public actor KeptConnection {
         open = nil
     }
 
-    private func attempt(_ request: ByteBuffer, until deadline: NIODeadline) async throws(ExchangeError) -> HTTPResponse
-    {
+    private func attempt(
+        _ request: HTTPRequest, until deadline: NIODeadline
+    ) async throws(ExchangeError) -> HTTPResponse {
         func remaining() -> TimeAmount { max(.milliseconds(1), deadline - .now()) }
         do {
             let connection = try await connection(within: remaining())
             // Whoever stops asking does not wait for a server that hangs.
             return try await withTaskCancellationHandler {
-                try await connection.exchange(request, timeout: remaining()).get()
+                try await connection.response(to: request, timeout: remaining())
             } onCancel: {
                 connection.close()
             }

@@ -1,4 +1,5 @@
 import NIOCore
+import NIOHTTP1
 
 /// One answer that is too large to hold, taken piece by piece. The socket is read only as fast as the pieces are taken.
 package struct StreamedResponse: Sendable {
@@ -12,15 +13,16 @@ package struct StreamedResponse: Sendable {
     private let eventLoop: any EventLoop
 
     /// Sends a request. The connection must be idle, and serves nothing else afterwards: close it in the end.
-    package init(_ requestBytes: ByteBuffer, on connection: HTTPConnection) async throws {
+    package init(_ request: HTTPRequest, on connection: HTTPConnection) async throws {
         let channel = connection.channel
         eventLoop = channel.eventLoop
         handler = try await channel.eventLoop.submit {
             guard channel.isActive else { throw ExchangeError.closed(afterSending: false) }
             let handler = StreamHandler()
             let pipeline = channel.pipeline.syncOperations
-            try pipeline.addHandler(handler, position: .before(pipeline.handler(type: ExchangeHandler.self)))
-            channel.writeAndFlush(requestBytes, promise: nil)
+            let owner = try pipeline.handler(type: ExchangeHandler.self)
+            try pipeline.addHandler(handler, position: .before(owner))
+            try owner.codec.write(request, context: pipeline.context(handler: handler))
             return NIOLoopBound(handler, eventLoop: channel.eventLoop)
         }.get()
     }
@@ -33,18 +35,20 @@ package struct StreamedResponse: Sendable {
 }
 
 private final class StreamHandler: ChannelDuplexHandler {
-    typealias InboundIn = ByteBuffer
-    typealias OutboundIn = ByteBuffer
+    typealias InboundIn = HTTPClientResponsePart
+    typealias OutboundIn = HTTPClientRequestPart
     typealias Piece = StreamedResponse.Piece
 
     private static let heldBytesMax = 1 << 20
 
-    private var parser = ResponseParser(bodyBytesMax: .max)
-    private var received = ByteBuffer()
+    /// What has arrived and was not taken yet.
+    private var held = Piece()
+    private var failure: ExchangeError?
     private var waiter: (promise: EventLoopPromise<Piece>, timer: Scheduled<Void>)?
     /// It is set while a read is held back because nobody has taken what is there.
     private var withheld: ChannelHandlerContext?
-    private var hasEnded = false
+
+    private var heldBytes: Int { held.response?.body.readableBytes ?? 0 }
 
     func next(within wait: TimeAmount, on loop: any EventLoop) -> EventLoopFuture<Piece> {
         let promise = loop.makePromise(of: Piece.self)
@@ -55,41 +59,45 @@ private final class StreamHandler: ChannelDuplexHandler {
     }
 
     func read(context: ChannelHandlerContext) {
-        if received.readableBytes < Self.heldBytesMax { context.read() } else { withheld = context }
+        if heldBytes < Self.heldBytesMax { context.read() } else { withheld = context }
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        received.writeImmutableBuffer(unwrapInboundIn(data))
+        guard failure == nil, !held.isLast else { return }
+        switch unwrapInboundIn(data) {
+        case .head(let head):
+            do { try ClientCodec.checkTransferEncoding(of: head) } catch {
+                failure = error
+                return
+            }
+            held.response = HTTPResponse(head)
+        case .body(let chunk): held.response?.body.writeImmutableBuffer(chunk)
+        case .end: held.isLast = true
+        }
     }
 
     func channelReadComplete(context: ChannelHandlerContext) { deliver() }
 
+    func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        failure = failure ?? ClientCodec.failure(for: error)
+        context.fireErrorCaught(error)
+    }
+
     func channelInactive(context: ChannelHandlerContext) {
-        hasEnded = true
+        failure = failure ?? .closed(afterSending: true)
         withheld = nil
         deliver()
         context.fireChannelInactive()
     }
 
+    /// Body bytes that arrived before a failure are delivered first.
     private func deliver(evenNothing: Bool = false) {
-        guard let (promise, timer) = waiter else { return }
-        let result = Result<Piece, any Error> { try parse() }
-        if case .success(let piece) = result, !evenNothing, !piece.isLast, piece.response?.body.readableBytes ?? 0 == 0
-        {
-            return
-        }
-        waiter = nil
+        let hasNews = held.isLast || heldBytes > 0
+        guard hasNews || failure != nil || evenNothing, let (promise, timer) = waiter.take() else { return }
         timer.cancel()
-        promise.completeWith(result)
-    }
-
-    private func parse() throws(ExchangeError) -> Piece {
-        defer { received.discardReadBytes() }
-        if let whole = try parser.next(&received) { return Piece(response: whole, isLast: true) }
-        // What came together with the end of the connection is handed out before that end is told.
-        let soFar = parser.takeBodySoFar(&received)
-        guard hasEnded, soFar?.body.readableBytes ?? 0 == 0 else { return Piece(response: soFar) }
-        guard let whole = parser.finish(&received) else { throw .closed(afterSending: true) }
-        return Piece(response: whole, isLast: true)
+        if let failure, !hasNews { return promise.fail(failure) }
+        let piece = held
+        held.response?.body = ByteBuffer()
+        promise.succeed(piece)
     }
 }

@@ -1,3 +1,5 @@
+import MnemeTLSInterface
+
 /// Why a connection is not private, or why TLS could not be set up, in words for whoever has to mend it.
 public enum TLSError: Error, Equatable, Sendable, CustomStringConvertible {
     /// A certificate, key, authority or allowlist file cannot be used. The text says which and why.
@@ -61,7 +63,7 @@ public enum TLSError: Error, Equatable, Sendable, CustomStringConvertible {
         case .truncated: "the connection was cut: what came last may be incomplete"
         case .closedInHandshake: "the connection was closed before TLS was agreed on"
         case .handshakeTimeout(let milliseconds): "TLS was not agreed on within \(milliseconds) ms"
-        case .plainHTTP: "a plain HTTP request came to a port for TLS: the address begins with https://"
+        case .plainHTTP: "\(plainHTTPRejection): the address begins with https://"
         case .notTLS: "the other side does not speak TLS"
         case .failed(let reason): "TLS failed: \(reason)"
         }

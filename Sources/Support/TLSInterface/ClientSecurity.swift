@@ -34,3 +34,6 @@ package enum LinkedSecurity {
     /// found by its name: otherwise every program would have to remember a call before its first connection.
     package static let source = NSClassFromString("TLS.ClientContexts") as? any ClientSecuritySource.Type
 }
+
+/// How a TLS port begins its response to a plain HTTP request. Clients of all releases recognize this text.
+package let plainHTTPRejection = "a plain HTTP request came to a port for TLS"

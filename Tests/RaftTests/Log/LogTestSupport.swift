@@ -109,3 +109,8 @@ func usedBytes(_ disk: MemoryDisk) throws -> Int {
     let content = try #require(disk.content(of: try lastSegment(disk)))
     return (content.lastIndex { $0 != 0 } ?? -1) + 1
 }
+
+extension WriteAheadLog {
+    /// Appends a mark record. Nodes write none, but the record is part of the log format and recovery must read it.
+    func markDurable() throws(LogError) { try appendRecord(.mark(durable: state.lastIndex)) }
+}

@@ -179,10 +179,6 @@ final class ScenarioStage: @unchecked Sendable {
     // MARK: network
 
     func cut(_ from: NodeID, _ to: NodeID) { cluster.network.cut(from: from, to: to) }
-    func cutBoth(_ a: NodeID, _ b: NodeID) {
-        cut(a, b)
-        cut(b, a)
-    }
     func isolate(_ node: NodeID) { cluster.network.isolate(node, from: cluster.ids) }
     func heal() { cluster.network.joinAll() }
     func sent(_ kind: MessageKind) -> Int { messages[Int(kind.rawValue)] }

@@ -91,7 +91,7 @@ public final class BackupDownload: Sendable {
             let loop = MultiThreadedEventLoopGroup.singleton.next()
             let connection = try await HTTPConnection.connect(to: endpoint, on: loop).get()
             defer { connection.close() }
-            let stream = try await StreamedResponse(request.encoded(for: endpoint), on: connection)
+            let stream = try await StreamedResponse(request.prepared(for: endpoint), on: connection)
             return try await save(stream, from: place, before, into: &output)
         } catch let error as ExchangeError {
             let isCut = output.writtenBytes > 0 && error == .closed(afterSending: true)
@@ -104,7 +104,7 @@ public final class BackupDownload: Sendable {
     private func save(
         _ stream: StreamedResponse, from place: Int, _ before: NodeReport, into output: inout BackupOutput
     ) async throws -> BackupManifest {
-        var decoder = try BackupDecoder()
+        var decoder = BackupDecoder()
         var lastSign = ContinuousClock.now
         var refusal = [UInt8]()
         while true {
@@ -160,6 +160,7 @@ public final class BackupDownload: Sendable {
             switch error {
             case .refused(_, let status, let message): throw Self.failure(status, Array(message.utf8))
             case .allEndpointsFailed(let failures, _): throw NodeFailure(reason: failures.map(\.reason).joined())
+            case .tlsRequired: throw NodeFailure(reason: ClientError.tlsAdvice)
             case .unexpectedAnswer(_, let reason): throw NodeFailure(reason: reason)
             default: throw ToolError("\(error)")
             }

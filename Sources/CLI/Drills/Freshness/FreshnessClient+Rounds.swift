@@ -65,7 +65,7 @@ extension FreshnessClient {
     /// A write that no node may refuse was answered like this.
     private mutating func refused(_ done: Done, _ id: String) {
         // What the cluster denies to have is lost, whatever else it says.
-        let kind = done.reply.text.hasPrefix("404") ? FreshnessFault.Kind.miss : .wrong
+        let kind: FreshnessFault.Kind = if case .answered(404, _, _) = done.reply.answer { .miss } else { .wrong }
         ledger.fault(
             kind, "\(kind.rawValue) of \(id): a write to it was refused\n\(tale(done.request, done.place, done.reply))")
         drop(id)

@@ -64,7 +64,7 @@ public enum LoadGenerator {
                     target: "/api/v1/memories?namespace=\(LoadRequests.namespace)&limit=\(pageSize)&offset=\(ids.count)"
                 )
                 if let key = ClientOptions().apiKey { request.headers.append(.init("X-API-Key", key)) }
-                let bytes = try request.encoded(for: connection.endpoint)
+                let bytes = try request.prepared(for: connection.endpoint)
                 let answer = try await connection.exchange(bytes, timeout: .seconds(30)).get()
                 guard answer.status == 200 else {
                     throw ToolError("cannot list memories: \(answer.status): \(answer.bodyText.prefix(200))")

@@ -1,6 +1,7 @@
 import Client
 import ClusterTools
 import JSON
+import LegacySync
 import Posix
 
 /// Brings rows to a store that answers like `POST /api/v1/sync/push`, and finds out which ones it will not take.
@@ -13,9 +14,8 @@ struct RowDelivery {
         var row: SharedRow
         var reason: String
     }
-    /// v0.6.3 takes a thousand rows and two megabytes.
+    /// v0.6.3 takes a thousand rows.
     static let rowsMax = 1_000
-    private static let bytesMax = 1_500_000
 
     let sender: String
     let rowsWanted: Int
@@ -24,25 +24,15 @@ struct RowDelivery {
     /// - Returns: the rows that were not taken.
     func deliver(_ rows: [SharedRow]) async throws(ToolError) -> [Refusal] {
         var refused: [Refusal] = []
-        var rest = rows.map { (row: $0, json: JSONValue.object($0.fields).encoded()) }[...]
-        while !rest.isEmpty {
-            var bytes = 0
-            let push = rest.prefix(min(max(1, rowsWanted), Self.rowsMax)).prefix { item in
-                bytes += item.json.count
-                return bytes <= Self.bytesMax || bytes == item.json.count
+        let items = rows.map { (row: $0, json: JSONValue.object($0.fields).encoded()) }
+        for batch in SyncProtocol.batches(of: items, countMax: min(rowsWanted, Self.rowsMax), size: \.json.count) {
+            try await SyncProtocol.bisect(batch) { part async throws(ToolError) in
+                guard let reason = try await told(part.map(\.json)) else { return true }
+                if part.count == 1 { refused.append(Refusal(row: part[0].row, reason: reason)) }
+                return false
             }
-            refused += try await send(Array(push))
-            rest = rest.dropFirst(push.count)
         }
         return refused
-    }
-
-    /// Where something was not taken, each half by itself finds out what. To hear a row twice does no harm.
-    private func send(_ items: [(row: SharedRow, json: [UInt8])]) async throws(ToolError) -> [Refusal] {
-        guard let reason = try await told(items.map(\.json)) else { return [] }
-        guard items.count > 1 else { return [Refusal(row: items[0].row, reason: reason)] }
-        let half = items.count / 2
-        return try await send(Array(items[..<half])) + send(Array(items[half...]))
     }
 
     /// - Returns: why something of it was not taken; nil when all of it was.
@@ -59,10 +49,10 @@ struct RowDelivery {
         writer.string(sender)
         writer.endObject()
         let answer = try await post(writer.bytes)
-        let text = String(answer.bodyText.prefix(300))
+        let text = answer.excerpt
         switch answer.status {
         case 200..<300: return Self.skippedSome(answer) ? "it skipped the row" : nil
-        case 400 where text.contains("sender_agent_id") || text.contains("x-agent-id"):
+        case 400 where answer.rejectsSender:
             throw ToolError("answered 400: \(text)")
         case 400, 413, 422: return "it answered \(answer.status): \(text)"
         default: throw ToolError("answered \(answer.status)\(text.isEmpty ? "" : ": \(text)")")

@@ -1,6 +1,7 @@
 import Client
 import ClusterTools
 import JSON
+import LegacySync
 import Posix
 
 /// All rows of a store that changed after a time, page by page, through `GET /api/v1/sync/since`.
@@ -10,8 +11,7 @@ import Posix
 /// report any rows it has to skip.
 struct RowPages {
     typealias Ask = (_ target: String) async throws(ToolError) -> JSONValue
-    /// More a v0.6.3 node does not give.
-    static let rowsMax = 10_000
+    static let rowsMax = SyncProtocol.pageRowsMax
 
     private let rowsWanted: Int
     private let peer: String

@@ -8,7 +8,7 @@ enum BackupRoutes {
 
     private static func backup(_ call: RouteCall) async throws -> APIResponse {
         let copy = try await call.operations.backup(call.caller)
-        let frame = try BackupFrame(copy.manifest)
+        let frame = BackupFrame(copy.manifest)
         let headers = [
             ("content-type", "application/octet-stream"),
             ("x-mneme-applied-index", "\(copy.manifest.index)"),

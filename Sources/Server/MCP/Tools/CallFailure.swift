@@ -6,6 +6,9 @@ public struct CallFailure: Error, Sendable, CustomStringConvertible {
     public var description: String
     var outcome = MCPHeaders.Outcome.answered
 
+    /// A relay recognizes this failure by its text, which is all that a tool result carries.
+    public static let memoryNotFound = CallFailure("memory not found")
+
     public init(_ description: String, outcome: MCPHeaders.Outcome = .answered) {
         self.description = description
         self.outcome = outcome
@@ -14,7 +17,7 @@ public struct CallFailure: Error, Sendable, CustomStringConvertible {
     init(_ error: any Error) {
         switch (error as? OperationError)?.reason {
         case nil, .cluster: self = error as? CallFailure ?? CallFailure("internal server error")
-        case .notFound("not found"): self.init("memory not found")
+        case .notFound where (error as? OperationError)?.cause == .memoryNotFound: self = .memoryNotFound
         case .invalid(let text), .unprocessable(let text), .tooLarge(let text), .notFound(let text), .denied(let text),
             .conflict(let text), .noEmbedder(let text), .failed(let text):
             self.init(text)
@@ -40,16 +43,7 @@ public struct CallFailure: Error, Sendable, CustomStringConvertible {
             self.init("outcome unknown: \(reason). The write may have taken effect.", outcome: .unknown)
         case .tooLarge(let bytes, let bytesMax): self.init("the write has \(bytes) bytes, the limit is \(bytesMax)")
         case .invalid(let reason): self.init(reason)
-        case .notBuilt(let what): self.init("\(what) is not built in this version")
         case .storage: self.init("internal server error", outcome: .unavailable)
         }
-    }
-
-    /// Tools of v0.6.3 word some failures differently from its routes.
-    /// - Parameter phrases: the route's words, and the tool's; the first pair that fits is used.
-    init(_ error: OperationError, rewording phrases: KeyValuePairs<String, String>) {
-        self.init(error)
-        guard let phrase = phrases.first(where: { description.contains($0.key) }) else { return }
-        description = description.replacing(phrase.key, with: phrase.value, maxReplacements: 1)
     }
 }

@@ -95,7 +95,8 @@ enum FindingTools {
                 call.caller
             ).value
         } catch {
-            throw CallFailure(error, rewording: ["needs an embedder": "requires the embedder"])
+            guard error.cause == .embedderNotLoaded else { throw CallFailure(error) }
+            throw CallFailure("memory_check_duplicate requires the embedder, and none is loaded")
         }
         func rounded(_ value: Double) -> JSONValue { .double((value * 1_000).rounded() / 1_000) }
         let nearest = check.nearest.map { found -> JSONValue in

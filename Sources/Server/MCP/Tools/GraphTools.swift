@@ -17,9 +17,8 @@ enum GraphTools {
             relation: call.name("relation") ?? "related_to")
         let signature = try MemorySignature.sent(call.arguments["signature"])
         do throws(OperationError) { _ = try await call.operations.link(key, signature: signature, call.caller) } catch {
-            guard case .notFound(let text) = error.reason else { throw error }
-            throw CallFailure(
-                (text.hasSuffix(": " + Validation.shortened(key.sourceID)) ? "source " : "target ") + text)
+            guard case .refused(.memoryMissing, let id) = error.cause else { throw error }
+            throw CallFailure("\(id == key.sourceID ? "source" : "target") \(CallFailure(error))")
         }
         return ends(key).adding("linked", true)
     }
@@ -92,7 +91,8 @@ enum GraphTools {
                 "entity_id": .string(id), "namespace": .string(namespace),
             ]
         } catch {
-            throw CallFailure(error, rewording: ["is taken by": "is already used by"])
+            guard case .refused(.notAnEntity, let owner) = error.cause else { throw CallFailure(error) }
+            throw CallFailure("title is already used by a non-entity memory (\(owner))")
         }
     }
 

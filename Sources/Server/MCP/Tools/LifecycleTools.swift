@@ -66,7 +66,9 @@ enum LifecycleTools {
         do throws(OperationError) {
             return ["id": .string(try await call.operations.restore(id: id, call.caller).value), "restored": true]
         } catch {
-            throw CallFailure(error, rewording: ["memory \(id) exists": "cannot restore: memory \(id) already exists"])
+            guard error.cause == .refused(.stillThere, detail: id) else { throw CallFailure(error) }
+            throw CallFailure(
+                "cannot restore: memory \(id) already exists; delete or archive it before restoring the older one")
         }
     }
 

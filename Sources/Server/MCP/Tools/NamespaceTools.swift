@@ -77,10 +77,14 @@ enum NamespaceTools {
         let (id, caller) = (try call.requiredName("id"), call.claimant)
         let approval: Approval
         do throws(OperationError) { approval = try await call.operations.approve(id: id, caller).value } catch {
-            var failure = CallFailure(
-                error, rewording: [": only '": ": designated approver is '", ": voter '": ": consensus voter '"])
-            failure.description.replace("' may approve", with: "'; got '\(caller.claim ?? caller.name ?? "")'")
-            throw failure
+            switch error.cause {
+            case .refused(.wrongApprover, let approver):
+                let claimed = caller.claim ?? caller.name ?? ""
+                throw CallFailure("approve rejected: designated approver is '\(approver)'; got '\(claimed)'")
+            case .refused(.voterUnknown, let voter):
+                throw CallFailure("approve rejected: consensus voter '\(voter)' is not a registered agent")
+            default: throw CallFailure(error)
+            }
         }
         switch approval {
         case .executed(let memoryID, let decider):
@@ -102,7 +106,8 @@ enum NamespaceTools {
             let decider = try await call.operations.reject(id: id, call.claimant).value
             return ["decided_by": .string(decider), "id": .string(id), "rejected": true]
         } catch {
-            throw CallFailure(error, rewording: ["or already decided": "or already decided: \(id)"])
+            guard case .refused(.pendingMissing, _) = error.cause else { throw CallFailure(error) }
+            throw CallFailure("pending action not found or already decided: \(id)")
         }
     }
 }

@@ -95,7 +95,7 @@ public struct BackupRestore: Sendable {
         let output = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard output >= 0 else { throw ContentCopy.failure("create", path) }
         defer { close(output) }
-        var decoder = try BackupDecoder()
+        var decoder = BackupDecoder()
         var piece = [UInt8](repeating: 0, count: Self.pieceBytes)
         while true {
             let count = read(input, &piece, piece.count)

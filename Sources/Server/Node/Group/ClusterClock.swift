@@ -1,4 +1,5 @@
 import Raft
+import Service
 import StateMachine
 import Synchronization
 
@@ -6,7 +7,7 @@ import Synchronization
 ///
 /// Only a comparison that this node requested itself corrects it, because any other may be old by the time it is applied
 /// here. A clock that jumps is on probation for a while. This type does no I/O; `ClockKeeper` drives it.
-final class ClusterClock: Clock {
+final class ClusterClock: Clock, TimeSource {
     private static let second: UInt64 = 1_000_000_000
     /// A clock that is no further off is used as it is. A comparison that takes longer is not used.
     private static let toleranceNanoseconds = 10 * second

@@ -49,7 +49,8 @@ extension MemoryOperations {
             return committed.with(.executed(memoryID: memoryID, decidedBy: decider))
         case .voted(let votes, let quorum): return committed.with(.voted(votes: votes, quorum: quorum))
         case .refused(let refusal, let detail):
-            throw OperationError(Self.approvalRefused(refusal, detail), at: committed.stamp)
+            throw OperationError(
+                Self.approvalRefused(refusal, detail), cause: .refused(refusal, detail: detail), at: committed.stamp)
         default: throw refusal(committed)
         }
     }
@@ -60,7 +61,9 @@ extension MemoryOperations {
         switch committed.outcome {
         case .decided(_, let decider): return committed.with(decider)
         case .refused:
-            throw OperationError(.notFound("pending action not found or already decided"), at: committed.stamp)
+            throw OperationError(
+                .notFound("pending action not found or already decided"), cause: .refused(.pendingMissing, detail: id),
+                at: committed.stamp)
         default: throw refusal(committed)
         }
     }

@@ -118,7 +118,8 @@ extension MemoryOperations {
         to text: String, in namespace: String?, by embedding: EmbeddingService?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<NearestResult> {
         guard let embedding else {
-            throw OperationError(.noEmbedder("memory_check_duplicate needs an embedder, and none is loaded"))
+            throw OperationError(
+                .noEmbedder("memory_check_duplicate needs an embedder, and none is loaded"), cause: .embedderNotLoaded)
         }
         guard let vector = await embedding.query(text, isQuestion: false) else {
             throw OperationError(

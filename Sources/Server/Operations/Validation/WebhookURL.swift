@@ -1,3 +1,5 @@
+import MnemeHTTPClient
+
 /// Which addresses a webhook may have.
 ///
 /// The rule is that of the contract, and closes two gaps of v0.6.3: user names in the address, and IPv6 forms of IPv4
@@ -5,38 +7,38 @@
 public enum WebhookURL {
     public static let bytesMax = 2_048
 
-    /// - Returns: what is wrong; nil when it may be used.
-    public static func problem(_ url: String) -> String? {
-        if url.utf8.count > bytesMax { return "url exceeds max length of \(bytesMax) bytes" }
-        if url.utf8.contains(where: { $0 <= 0x20 || $0 >= 0x7F || $0 == UInt8(ascii: "\\") }) {
-            return "url contains invalid characters"
-        }
-        guard let mark = url.range(of: "://") else { return "url must have the scheme http or https" }
-        let scheme = url[..<mark.lowerBound].lowercased()
-        guard scheme == "http" || scheme == "https" else { return "url must have the scheme http or https" }
-        let authority = url[mark.upperBound...].prefix { $0 != "/" && $0 != "?" && $0 != "#" }
-        if authority.contains("@") { return "url must not hold a user name" }
-        guard let host = host(of: authority) else { return "url has no valid host" }
-        switch kind(of: host) {
-        case .loopback: return nil
-        case .refused(let what): return "url points to a \(what) address, which is refused as private"
-        case .outside:
-            return scheme == "https" ? nil : "http is for loopback only; use https for the non-loopback host '\(host)'"
-        }
+    package struct Problem: Error {
+        package let description: String
+        init(_ description: String) { self.description = description }
     }
 
-    /// The parts of an address that `problem` lets pass.
-    public static func parts(_ url: String) -> (isTLS: Bool, host: String, port: Int?, path: String)? {
-        guard let mark = url.range(of: "://") else { return nil }
-        let rest = url[mark.upperBound...]
-        let authority = rest.prefix { $0 != "/" && $0 != "?" && $0 != "#" }
-        guard let host = host(of: authority) else { return nil }
-        // Inside brackets colons belong to the address.
-        let behindHost = authority[(authority.lastIndex(of: "]") ?? authority.startIndex)...]
-        let port = behindHost.lastIndex(of: ":").flatMap { Int(behindHost[behindHost.index(after: $0)...]) }
-        var path = rest[authority.endIndex...].prefix { $0 != "#" }
-        if path.first != "/" { path = "/" + path }
-        return (url[..<mark.lowerBound].lowercased() == "https", host, port, String(path))
+    /// - Returns: what is wrong; nil when it may be used.
+    public static func problem(_ url: String) -> String? {
+        do { _ = try parse(url) } catch { return error.description }
+        return nil
+    }
+
+    /// Parses a URL and checks that a webhook may use it.
+    package static func parse(_ text: String) throws(Problem) -> HTTPURL {
+        if text.utf8.count > bytesMax { throw Problem("url exceeds max length of \(bytesMax) bytes") }
+        if text.utf8.contains(where: { $0 <= 0x20 || $0 >= 0x7F || $0 == UInt8(ascii: "\\") }) {
+            throw Problem("url contains invalid characters")
+        }
+        let url: HTTPURL
+        do { url = try HTTPURL(parsing: text).withoutTrailingDot } catch {
+            switch error {
+            case .unsupportedScheme: throw Problem("url must have the scheme http or https")
+            case .hasUserName: throw Problem("url must not hold a user name")
+            case .invalidAuthority: throw Problem("url has no valid host")
+            }
+        }
+        guard !url.host.isEmpty else { throw Problem("url has no valid host") }
+        switch kind(of: url.host) {
+        case .refused(let what): throw Problem("url points to a \(what) address, which is refused as private")
+        case .outside where !url.isTLS:
+            throw Problem("http is for loopback only; use https for the non-loopback host '\(url.host)'")
+        case .loopback, .outside: return url
+        }
     }
 
     /// Why a resolved address (4 or 16 bytes) must not be connected to; nil when it may.
@@ -51,27 +53,6 @@ public enum WebhookURL {
     private enum Kind {
         case loopback, outside
         case refused(String)
-    }
-
-    private static func host(of authority: Substring) -> String? {
-        if authority.first == "[" {
-            guard let close = authority.firstIndex(of: "]") else { return nil }
-            let rest = authority[authority.index(after: close)...]
-            guard rest.isEmpty || isPort(rest) else { return nil }
-            return String(authority[...close]).lowercased()
-        }
-        let name = authority.prefix { $0 != ":" }
-        let rest = authority[name.endIndex...]
-        guard rest.isEmpty || isPort(rest), !name.isEmpty else { return nil }
-        var host = name.lowercased()
-        // A name with a dot at its end is the same name.
-        if host.hasSuffix(".") { host.removeLast() }
-        return host.isEmpty ? nil : host
-    }
-
-    private static func isPort(_ text: Substring) -> Bool {
-        guard text.first == ":", let number = UInt32(text.dropFirst()) else { return false }
-        return (1...65_535).contains(number)
     }
 
     private static func kind(of host: String) -> Kind {

@@ -60,7 +60,7 @@ extension ApplyContext {
             }
             if after.tier != before.columns.tier { try recordPromotion(id, &after, over: before.columns) }
             try write(after, row: before.row, whole: promotedOrRaised)
-            try digest.memoryTouched(row: before.row, after)
+            digest.memoryTouched(row: before.row, after)
             let standing = RowStanding(
                 priority: after.priority, accessCount: after.accessCount, confidence: before.confidence,
                 updatedAt: after.updatedAt)

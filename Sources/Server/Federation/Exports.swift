@@ -1,0 +1,3 @@
+// `PeerURL` is part of `FederationOptions`.
+
+@_exported import LegacySync

@@ -1,0 +1,38 @@
+import StateMachine
+
+/// Why a peer did not accept an item of a push.
+enum PushRejection: Equatable {
+    /// The peer has no live memory to archive.
+    case missing
+    /// A v0.6.3 node skipped the item, which is how it refuses a new title.
+    case skippedByLegacyNode
+    case skipped
+    /// The peer responded with an error; the text begins with the status. Only this case counts against a quorum.
+    case error(String)
+
+    /// The text that a dead letter stores. It is part of the replicated state and must not be reworded.
+    var storedText: String {
+        switch self {
+        case .missing: "the peer lacks it"
+        case .skippedByLegacyNode: "the peer skipped it"
+        case .skipped: "the node skipped it"
+        case .error(let text): ParkedItem.rejection + text
+        }
+    }
+
+    /// Decodes the reason of a dead letter.
+    /// - Returns: nil if it is not a peer's rejection.
+    init?(_ item: ParkedItem) {
+        if item.reason.hasPrefix(ParkedItem.rejection) {
+            self = .error(String(item.reason.dropFirst(ParkedItem.rejection.count)))
+        } else if let known = [Self.missing, .skippedByLegacyNode, .skipped].first(where: {
+            $0.storedText == item.reason
+        }) {
+            self = known
+        } else {
+            return nil
+        }
+    }
+
+    var isError: Bool { if case .error = self { true } else { false } }
+}

@@ -1,0 +1,77 @@
+import NIOCore
+import NIOHTTP1
+
+/// NIO's HTTP/1.1 client codec for one connection, with our limits and errors.
+///
+/// The decoder drops interim (1xx) responses. It expects no body after `HEAD`, 204 and 304, and ends a body that has
+/// no length when the connection closes.
+struct ClientCodec {
+    private let decoder: HTTPResponseDecoder
+
+    init(limits: HTTPConnection.Limits) {
+        // Callers that read only the head talk to third-party servers, which may send many cookies and policies.
+        let headBytesMax = limits.readsBody ? 16 * 1024 : 256 * 1024
+        var configuration = NIOHTTPDecoderLimitConfiguration()
+        configuration.maxHeaderFieldSize = headBytesMax
+        configuration.maxHeaderListSize = headBytesMax
+        configuration.maxHeaderFieldCount = headBytesMax / 16
+        decoder = HTTPResponseDecoder(
+            leftOverBytesStrategy: .dropBytes, informationalResponseStrategy: .drop, limitConfiguration: configuration)
+    }
+
+    func install(in pipeline: ChannelPipeline.SynchronousOperations) throws {
+        var configuration = HTTPRequestEncoder.Configuration()
+        configuration.automaticallySetFramingHeaders = false
+        try pipeline.addHandler(HTTPRequestEncoder(configuration: configuration))
+        try pipeline.addHandler(ByteToMessageHandler(decoder))
+    }
+
+    /// - Parameter context: of a handler that comes after the codec.
+    /// - Throws: `ExchangeError.invalidRequest`. Nothing was written then.
+    func write(_ request: HTTPRequest, context: ChannelHandlerContext) throws(ExchangeError) {
+        if let head = request.head {
+            try Self.validate(head)
+            context.write(NIOAny(HTTPClientRequestPart.head(head)), promise: nil)
+        } else {
+            // The encoder passes the bytes through as a body, so the decoder must be told to expect a response.
+            decoder.write(data: .head(HTTPRequestHead(version: .http1_1, method: .POST, uri: "/")))
+        }
+        if request.body.readableBytes > 0 {
+            context.write(NIOAny(HTTPClientRequestPart.body(.byteBuffer(request.body))), promise: nil)
+        }
+        context.writeAndFlush(NIOAny(HTTPClientRequestPart.end(nil)), promise: nil)
+    }
+
+    /// Ensures that no field can break out of its line. NIO's validator would also reject `|` and `{` in a query, which
+    /// browsers send and webhook URLs may contain.
+    private static func validate(_ head: HTTPRequestHead) throws(ExchangeError) {
+        func isWord(_ text: String) -> Bool { text.utf8.allSatisfy { $0 > 0x20 && $0 != 0x7f } }
+        guard isWord(head.method.rawValue), isWord(head.uri) else {
+            throw .invalidRequest("its method or path contains a space or a control character")
+        }
+        for (name, value) in head.headers
+        where !isWord(name) || value.utf8.contains(where: { ($0 < 0x20 && $0 != 0x09) || $0 == 0x7f }) {
+            throw .invalidRequest("a header contains a control character")
+        }
+    }
+
+    /// Rejects a compressed transfer coding, which the decoder would pass on as the body.
+    static func checkTransferEncoding(of head: HTTPResponseHead) throws(ExchangeError) {
+        guard head.headers[canonicalForm: "transfer-encoding"].allSatisfy({ $0.lowercased() == "chunked" }) else {
+            throw .malformed("unknown Transfer-Encoding")
+        }
+    }
+
+    /// Translates an error of the decoder.
+    /// - Returns: nil for any other error.
+    static func failure(for error: any Error) -> ExchangeError? {
+        if error is NIOHTTPDecoderError { return .malformed("a response without a request") }
+        guard let error = error as? HTTPParserError else { return nil }
+        switch error {
+        case .invalidEOFState: return .closed(afterSending: true)
+        case .headerOverflow: return .malformed("the head is too large")
+        case .invalidConstant, .invalidVersion, .invalidStatus: return .malformed("no HTTP/1.x status line")
+        default: return .malformed("\(error)")
+        }
+    }
+}
