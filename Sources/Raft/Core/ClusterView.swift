@@ -1,23 +1,23 @@
-/// A core shows this much of itself to the checks that compare several nodes (`jepsen-like/Checkers/Invariants`).
-///
-/// One node as the checker sees it. For a crashed node: what its disk holds.
+/// The state of one node as seen by the cross-node invariant checks (`jepsen-like/Checkers/Invariants`). For a crashed
+/// node, this is the state on its disk.
 public struct ClusterView: Sendable {
     public var nodeID: NodeID
-    /// Another number after each restart; commit and term may then be lower than before.
+    /// Changes with each restart. The commit index and term may be lower after a restart.
     public var incarnation: UInt64
     public var isRunning: Bool
     public var role: Role
     public var term: Term
-    /// The vote in `term` if it is durable; one that a crash can still take back was never told and binds nobody.
+    /// The vote in `term`, if it is durable. A vote that is not yet durable has not been sent and may be lost in a
+    /// crash.
     public var vote: NodeID?
     public var commit: LogIndex
     public var applied: LogIndex
-    /// Digest of the state machine at `applied`; nil when not to be compared.
+    /// The digest of the state machine at `applied`, or nil to skip the comparison.
     public var appliedDigest: UInt64?
     public var durableIndex: LogIndex
     public var log: LogTail
     public var configuration: Configuration
-    /// Index of the entry that brought it.
+    /// The index of the log entry that contains `configuration`.
     public var configurationIndex: LogIndex
 
     public init(
@@ -42,7 +42,7 @@ public struct ClusterView: Sendable {
 }
 
 extension RaftCore {
-    /// This core for `ClusterInvariants`. Do not keep it across the next step: it shares the log's storage.
+    /// Returns a view for `ClusterInvariants`. Release it before the next step, because it shares the log's storage.
     public func clusterView(incarnation: UInt64 = 0, applied: LogIndex, appliedDigest: UInt64? = nil) -> ClusterView {
         ClusterView(
             nodeID: nodeID, incarnation: incarnation, isRunning: true, role: role, term: hardState.term,

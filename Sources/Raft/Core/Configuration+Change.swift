@@ -1,22 +1,22 @@
-// Changes of membership, as values: what is asked, and which configuration comes next.
+// Membership change requests and the configurations they produce.
 //
-// This code owns the rules that need no log and no clock. It must never let two configurations follow each other whose
-// quorums do not intersect (invariant 11): a change of voters goes through a joint configuration, whatever its size
-// (thesis §4.3).
+// This file has the rules that need neither the log nor a clock. The quorums of consecutive configurations must
+// intersect (invariant 11), so every change of voters goes through a joint configuration (thesis §4.3).
 
-/// What an operator asks for; all of it happens in one step or none.
+/// A membership change requested by an operator. It is applied atomically.
 public struct MembershipChange: Hashable, Sendable {
-    /// New members. They begin as learners; those with `isJoining` become voters by themselves.
+    /// New members. They start as learners, and those with `isJoining` are promoted automatically.
     public var add: [Member]
     /// Learners that become voters.
     public var promote: [NodeID]
-    /// Members that leave.
+    /// Members to remove.
     public var remove: [NodeID]
     /// New priorities of members.
     public var prioritise: [Priority]
-    /// Members that are reached at another address now.
+    /// Members whose address has changed.
     public var relocate: [Location]
 
+    /// A member's new leadership priority.
     public struct Priority: Hashable, Sendable {
         public var id: NodeID
         public var priority: UInt8
@@ -26,6 +26,7 @@ public struct MembershipChange: Hashable, Sendable {
         }
     }
 
+    /// A member's new address.
     public struct Location: Hashable, Sendable {
         public var id: NodeID
         public var address: String
@@ -47,7 +48,7 @@ public struct MembershipChange: Hashable, Sendable {
     }
 }
 
-/// Why a change makes no sense, whatever the state of the cluster.
+/// The reason why a membership change is not valid for a configuration.
 public enum MembershipProblem: Error, Hashable, Sendable, CustomStringConvertible {
     case nothingToDo
     case changeUnderWay
@@ -81,34 +82,35 @@ public enum MembershipProblem: Error, Hashable, Sendable, CustomStringConvertibl
 }
 
 extension Configuration {
-    /// Leaves every id a successor.
+    /// The highest allowed node id. The limit ensures that computing the next id cannot overflow.
     public static let nodeIDMax = NodeID(1 << 62)
 
-    /// The id for a member that names none. Skipped ids are left to the nodes that hold their certificates.
+    /// The id assigned to a new member that does not request one. Skipped ids are not assigned, because other nodes may
+    /// already hold certificates for them.
     public var nextFreeID: NodeID { NodeID(usedThrough.rawValue &+ 1) }
 
-    /// The configuration that `change` leads to: joint when voters change, else final at once.
+    /// Returns the configuration that results from `change`. It is a joint configuration if the voters change.
     public func applying(_ change: MembershipChange) throws(MembershipProblem) -> Configuration {
         guard !isJoint else { throw .changeUnderWay }
         try check(change)
         var next = members + change.add
         for wanted in change.prioritise {
-            for place in next.indices where next[place].id == wanted.id { next[place].priority = wanted.priority }
+            for index in next.indices where next[index].id == wanted.id { next[index].priority = wanted.priority }
         }
         for moved in change.relocate {
-            for place in next.indices where next[place].id == moved.id { next[place].address = moved.address }
+            for index in next.indices where next[index].id == moved.id { next[index].address = moved.address }
         }
         var leaving = change.remove
         for id in change.promote {
-            for place in next.indices where next[place].id == id {
-                if let replaced = next[place].replaces, isVoter(replaced) { leaving.append(replaced) }
-                next[place].isJoining = false
-                next[place].replaces = nil
+            for index in next.indices where next[index].id == id {
+                if let replaced = next[index].replaces, isVoter(replaced) { leaving.append(replaced) }
+                next[index].isJoining = false
+                next[index].replaces = nil
             }
         }
         let newVoters = (voters + change.promote).filter { !leaving.contains($0) }
         guard !newVoters.isEmpty else { throw .noVoterLeft }
-        // Learners go at once; voters only with the second step, so that they still count in the outgoing half.
+        // Learners are removed immediately. Voters stay until the second step, because they count in the outgoing half.
         next.removeAll { leaving.contains($0.id) && !isVoter($0.id) }
         guard next.count <= Configuration.membersMax else { throw .tooManyMembers(next.count) }
         let votersChange = newVoters.sorted() != voters
@@ -120,7 +122,7 @@ extension Configuration {
         return result
     }
 
-    /// The second step of a joint change: the outgoing half is gone, and with it those who were voters only there.
+    /// Returns the second step of a joint change, which drops the outgoing half and the members that voted only in it.
     public func leavingJoint() -> Configuration {
         precondition(isJoint, "invariant 11: only a joint configuration can be left")
         let gone = outgoing.filter { !voters.contains($0) }
@@ -129,20 +131,20 @@ extension Configuration {
             skipped: skipped, featureLevel: featureLevel, identity: identity)
     }
 
-    /// The same voters with what the leader learned of its members: their directories and a feature level all can
-    /// follow.
+    /// Returns a copy with unknown incarnations filled in and the feature level raised to `level`. The voters do not
+    /// change.
     public func refining(incarnations: [(id: NodeID, incarnation: UInt64)], featureLevel level: UInt16) -> Configuration
     {
         var next = members
-        for place in next.indices where next[place].incarnation == 0 {
-            for fact in incarnations where fact.id == next[place].id { next[place].incarnation = fact.incarnation }
+        for index in next.indices where next[index].incarnation == 0 {
+            for known in incarnations where known.id == next[index].id { next[index].incarnation = known.incarnation }
         }
         return Configuration(
             members: next, voters: voters, outgoing: outgoing, usedThrough: usedThrough,
             skipped: skipped, featureLevel: max(featureLevel, level), identity: identity)
     }
 
-    /// The ids that remain skipped once `ids` are members. If there are too many ranges, the lowest count as used.
+    /// Returns the ids that remain skipped after adding `ids`. If there are too many ranges, the lowest count as used.
     private func skippedIDs(adding ids: [NodeID]) -> [ClosedRange<NodeID>] {
         guard featureLevel >= Configuration.skippedIDsLevel else { return skipped }
         var ranges = skipped

@@ -1,5 +1,5 @@
-// The bytes of a configuration, as carried by entries of kind `configuration` and by state machines, and of a change,
-// as carried by proposals.
+// Binary encoding of configurations (stored in `configuration` entries and in state machines) and of membership changes
+// (sent in proposals).
 //
 // Layout, little-endian. Configuration: version (1 byte, 2) · feature level (UInt16) · used through (UInt64) · member
 // count (UInt16) · members ascending · voter count (UInt16) · voters (UInt64 each, ascending) · outgoing count
@@ -8,20 +8,22 @@
 // A configuration with an identity has version 3, and the identity (UInt64, not 0) at its end.
 // One with skipped ids has version 4, and ends with the identity (0 for none) · range count (UInt16, not 0) · first and
 // last id of each range (UInt64 each).
-// The decoder must never accept bytes it would not itself have written.
+// The decoder must reject any bytes that the encoder would not produce.
 
+/// The bytes are not a valid configuration or membership change.
 public struct ConfigurationDecodingError: Error, Hashable, Sendable, CustomStringConvertible {
     public var description: String
     public init(_ description: String) { self.description = description }
 }
 
 extension Configuration {
-    /// More members than any cluster can use; a bound for decoding (invariant 13).
+    /// The maximum number of members. It exceeds any practical cluster size and bounds decoding (invariant 13).
     public static let membersMax = 64
     private static let version: UInt8 = 2
     private static let identityVersion: UInt8 = 3
     private static let skippedVersion: UInt8 = 4
 
+    /// Encodes the configuration in the lowest format version that can represent it.
     public func encode() -> [UInt8] {
         var writer = ConfigurationWriter()
         let version = !skipped.isEmpty ? Self.skippedVersion : identity != 0 ? Self.identityVersion : Self.version
@@ -36,6 +38,7 @@ extension Configuration {
         return writer.bytes
     }
 
+    /// Decodes and validates the output of `encode()`.
     public static func decode(_ bytes: [UInt8]) throws(ConfigurationDecodingError) -> Configuration {
         var reader = ConfigurationReader(bytes, "configuration")
         let found = try reader.uint8("version")
@@ -67,12 +70,12 @@ extension Configuration {
 }
 
 extension MembershipChange {
-    /// 2 has members at another address at its end. A change without any is written as 1, which earlier builds read.
+    /// Version 2 appends address changes. A change without any is written as version 1, which earlier builds can read.
     private static let versions: ClosedRange<UInt8> = 1...2
 
-    /// Version (1 byte) · new members · promoted · removed (each a count and its items, in the order given) ·
-    /// priority count (UInt16) · id (UInt64) and priority (UInt8) each · from version 2 on members that moved, of which
-    /// only id and address count.
+    /// Encodes the change as: version (1 byte) · new members · promoted · removed (each a count and its items, in the
+    /// order given) · priority count (UInt16) · id (UInt64) and priority (UInt8) each · in version 2, the relocated
+    /// members, of which only the id and address are used.
     public func encode() -> [UInt8] {
         var writer = ConfigurationWriter()
         writer.uint8(relocate.isEmpty ? 1 : 2)
@@ -88,6 +91,7 @@ extension MembershipChange {
         return writer.bytes
     }
 
+    /// Decodes the output of `encode()`.
     public static func decode(_ bytes: [UInt8]) throws(ConfigurationDecodingError) -> MembershipChange {
         var reader = ConfigurationReader(bytes, "membership change")
         let found = try reader.uint8("version")

@@ -1,9 +1,8 @@
-// The one place that knows what a majority is (catalogue bug 14), for elections, commits and read rounds alike.
+// Quorum arithmetic for elections, commits and read rounds, including joint configurations (thesis §4.3).
 //
-// This code owns quorum arithmetic over `Configuration`, joint (thesis §4.3) included. It must never see a log, a
-// role, a clock.
+// This is the only definition of a majority (catalogue bug 14). It must not depend on the log, the role or a clock.
 
-/// Where an election stands.
+/// The result of an election so far.
 public enum VoteOutcome: Hashable, Sendable {
     case pending, won, lost
 }
@@ -16,7 +15,7 @@ extension Configuration {
         return outgoing.isEmpty || Configuration.hasMajority(of: outgoing, predicate)
     }
 
-    /// The highest index that a quorum has reached, given how far each voter is. Nobody but voters is asked (bug 15).
+    /// Returns the highest index that a quorum has reached. `matchOf` is called only for voters (bug 15).
     public func quorumIndex(matchOf: (NodeID) -> LogIndex) -> LogIndex {
         guard !isNone else { return .zero }
         let incoming = Configuration.majorityIndex(of: voters, matchOf)
@@ -24,7 +23,8 @@ extension Configuration {
         return min(incoming, Configuration.majorityIndex(of: outgoing, matchOf))
     }
 
-    /// Counts an election: won with a quorum of grants, lost when the refusals leave no quorum possible.
+    /// Counts the votes. The election is won when a quorum has granted, and lost when the rejections make a quorum
+    /// impossible.
     public func tally(granted: (NodeID) -> Bool, refused: (NodeID) -> Bool) -> VoteOutcome {
         if hasQuorum(of: granted) { return .won }
         return hasQuorum(of: { !refused($0) }) ? .pending : .lost
@@ -36,21 +36,22 @@ extension Configuration {
         return count >= nodes.count / 2 + 1
     }
 
-    /// The indexes are kept on the stack, because this runs for every acknowledgement a leader hears.
+    /// Sorts the match indexes on the stack, because this runs for every acknowledgement that the leader receives.
     private static func majorityIndex(of nodes: [NodeID], _ matchOf: (NodeID) -> LogIndex) -> LogIndex {
         withUnsafeTemporaryAllocation(of: LogIndex.self, capacity: nodes.count) { matches in
             var count = 0
             for node in nodes {
                 let match = matchOf(node)
-                var place = count
-                while place > 0 && matches[place - 1] > match {
-                    matches.initializeElement(at: place, to: matches[place - 1])
-                    place -= 1
+                var slot = count
+                while slot > 0 && matches[slot - 1] > match {
+                    matches.initializeElement(at: slot, to: matches[slot - 1])
+                    slot -= 1
                 }
-                matches.initializeElement(at: place, to: match)
+                matches.initializeElement(at: slot, to: match)
                 count += 1
             }
-            // Ascending: everything from this place to the end, a majority, has reached at least this index.
+            // The array is ascending, so the voters from this element to the end are a majority that has reached this
+            // index.
             return matches[(count - 1) / 2]
         }
     }
@@ -59,8 +60,8 @@ extension Configuration {
 // MARK: Intersection (invariant 11)
 
 extension Configuration {
-    /// True when the two have a half in common, which every quorum of either needs a majority of. All steps that are
-    /// ever taken are of this kind, so it is what a leader demands of itself before it appends.
+    /// Returns true if the two configurations have an identical voter set (incoming or outgoing), so that their quorums
+    /// intersect. Every valid transition has this property, and the leader checks it before appending a configuration.
     func sharesHalf(with other: Configuration) -> Bool {
         for half in [voters, outgoing] where !half.isEmpty {
             if half == other.voters || half == other.outgoing { return true }
@@ -68,15 +69,16 @@ extension Configuration {
         return false
     }
 
-    /// True when no quorum of one is disjoint from a quorum of the other, by trying every set of voters; for checkers.
-    /// Beyond `votersMax` voters it falls back to `sharesHalf`, which may say false too often but never true.
+    /// Returns true if every quorum of this configuration intersects every quorum of `other`. Intended for checkers: it
+    /// tries all subsets of voters. With more than `votersMax` voters it uses `sharesHalf`, which can give false
+    /// negatives but no false positives.
     public func everyQuorumIntersects(_ other: Configuration, votersMax: Int = 16) -> Bool {
         if sharesHalf(with: other) { return true }
         let all = Set(voters + outgoing + other.voters + other.outgoing).sorted()
         guard all.count <= votersMax else { return false }
         for subset in 0..<(1 << all.count) {
             func isInside(_ node: NodeID) -> Bool {
-                for place in all.indices where all[place] == node { return subset >> place & 1 == 1 }
+                for slot in all.indices where all[slot] == node { return subset >> slot & 1 == 1 }
                 return false
             }
             if hasQuorum(of: isInside) && other.hasQuorum(of: { !isInside($0) }) { return false }

@@ -1,32 +1,35 @@
-/// Who belongs to the cluster, and who votes. A configuration is in force from the moment its entry is in the log
+/// The members and voters of the cluster. A configuration takes effect as soon as its entry is appended to the log
 /// (thesis §4.1), not when it is committed or applied (catalogue bug 25).
 ///
-/// Every member is a voter, an outgoing voter, both, or else a learner, which receives everything and counts nowhere.
-/// A configuration must never be changed in place; a change makes a new value (`Configuration+Change`).
+/// A member is a voter, an outgoing voter, both, or a learner. Learners receive all entries but count in no quorum.
+/// Configurations are immutable; a change produces a new value (`Configuration+Change`).
 public struct Configuration: Hashable, Sendable {
-    /// Everybody, ascending by id, each id once.
+    /// All members, sorted by id, without duplicates.
     public private(set) var members: [Member]
-    /// Ascending, without repeats. Empty only in `none`.
+    /// The voters, sorted and without duplicates. Empty only in `none`.
     public private(set) var voters: [NodeID]
-    /// The voters of before, while a joint change (thesis §4.3) is under way; empty otherwise.
+    /// The previous voters during a joint change (thesis §4.3), otherwise empty.
     public private(set) var outgoing: [NodeID]
-    /// The highest id that was ever a member. Ids are never used twice, so an id up to here that is neither a member
-    /// nor skipped belongs to a node that was removed, and any other to a node this configuration does not know yet.
+    /// The highest id that has ever been a member. Ids are never reused, so an id up to this one that is neither a
+    /// member nor skipped belongs to a removed node. Any other non-member id belongs to a node that this configuration
+    /// does not know yet.
     public private(set) var usedThrough: NodeID
-    /// Ids below `usedThrough` that were never used, as ascending ranges that do not touch.
+    /// Ids below `usedThrough` that were never used, as ascending, non-adjacent ranges.
     public private(set) var skipped: [ClosedRange<NodeID>]
-    /// What every member can read and apply; gates new kinds of entries and commands during a rolling upgrade.
+    /// The feature level that every member supports. It gates new kinds of entries and commands during a rolling
+    /// upgrade.
     public private(set) var featureLevel: UInt16
-    /// Tells this cluster from every other, whatever their names. A leader draws it, and once that entry is committed
-    /// it never changes. It is zero until then.
+    /// A random value that distinguishes this cluster from all others, even those with the same name. It is zero until
+    /// a leader generates it, and never changes once that entry is committed.
     public private(set) var identity: UInt64
 
     /// Builds below this feature level cannot read a configuration that has an identity.
     public static let identityLevel: UInt16 = 4
-    /// Builds below this feature level cannot read skipped ids, so below it an id that is passed over counts as used.
+    /// Builds below this feature level cannot read skipped ids, so at lower levels a skipped id counts as used.
     public static let skippedIDsLevel: UInt16 = 8
 
-    /// What a node holds that has not heard of its cluster yet: no members, no quorum, nobody may stand.
+    /// The configuration of a node that has not been contacted by its cluster yet. It has no members and no quorum, so
+    /// the node cannot campaign.
     public static let none = Configuration()
 
     private init() {
@@ -53,15 +56,15 @@ public struct Configuration: Hashable, Sendable {
         self.identity = identity
         var previous: NodeID?
         for member in self.members {
-            precondition(previous != member.id, "invariant 11: \(member.id) is a member twice")
+            precondition(previous != member.id, "invariant 11: member \(member.id) is listed twice")
             previous = member.id
         }
         for voter in self.voters + self.outgoing {
-            precondition(self.member(voter) != nil, "invariant 11: voter \(voter) is no member")
+            precondition(self.member(voter) != nil, "invariant 11: voter \(voter) is not a member")
         }
     }
 
-    /// A configuration of nothing but voters, as a new cluster begins.
+    /// Creates a configuration in which every member is a voter, as in a new cluster.
     public init(voters: [NodeID], outgoing: [NodeID] = []) {
         let ids = Configuration.normalised(voters + outgoing)
         self.init(members: ids.map { Member(id: $0) }, voters: voters, outgoing: outgoing)
@@ -69,9 +72,9 @@ public struct Configuration: Hashable, Sendable {
 
     public var isNone: Bool { voters.isEmpty }
     public var isJoint: Bool { !outgoing.isEmpty }
-    /// Ascending.
+    /// The ids of all members, in ascending order.
     public var memberIDs: [NodeID] { members.map(\.id) }
-    /// Ascending.
+    /// The ids of the non-voting members, in ascending order.
     public var learners: [NodeID] { members.map(\.id).filter { !isVoter($0) } }
 
     public func member(_ id: NodeID) -> Member? {
@@ -79,30 +82,31 @@ public struct Configuration: Hashable, Sendable {
         return nil
     }
     public func isMember(_ id: NodeID) -> Bool { incarnation(of: id) != nil }
-    /// The data directory that speaks for `id`, zero when not known yet; nil when `id` is no member. Asked for every
-    /// message, hence without making a copy of the member.
+    /// Returns the incarnation (data directory id) recorded for `id`: zero if not known yet, nil if `id` is not a
+    /// member. This is called for every message, so it avoids copying the member.
     func incarnation(of id: NodeID) -> UInt64? {
-        for place in members.indices where members[place].id == id { return members[place].incarnation }
+        for index in members.indices where members[index].id == id { return members[index].incarnation }
         return nil
     }
     func priority(of id: NodeID) -> UInt8 {
-        for place in members.indices where members[place].id == id { return members[place].priority }
+        for index in members.indices where members[index].id == id { return members[index].priority }
         return 0
     }
-    /// The highest among those who vote in the end.
+    /// The highest priority among the voters, excluding outgoing voters.
     var priorityMax: UInt8 {
         var highest: UInt8 = 0
         for voter in voters { highest = max(highest, priority(of: voter)) }
         return highest
     }
-    /// Votes in one of the halves.
+    /// Returns true if `id` is an incoming or outgoing voter.
     public func isVoter(_ id: NodeID) -> Bool { voters.contains(id) || outgoing.contains(id) }
-    /// Was a member once and is none now.
+    /// Returns true if `id` has been used and is no longer a member.
     public func wasRemoved(_ id: NodeID) -> Bool { !isMember(id) && !isFree(id) }
     /// Whether a new member may take this id.
     public func isFree(_ id: NodeID) -> Bool { id > usedThrough || skipped.contains { $0.contains(id) } }
 
-    /// The same with an identity made from `seed`, if it has none yet and all members can read one.
+    /// Returns a copy with an identity derived from `seed`. Returns `self` if it already has an identity or the feature
+    /// level does not support one.
     func identified(seed: UInt64) -> Configuration {
         guard identity == 0, featureLevel >= Configuration.identityLevel else { return self }
         var mixer = SplitMix64(seed: seed)

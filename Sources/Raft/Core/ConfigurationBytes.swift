@@ -1,6 +1,6 @@
-// Little-endian writing and checked reading for `Configuration+Coding`; consensus has no other bytes of its own.
+// Little-endian writer and bounds-checked reader for `Configuration+Coding`, the only binary formats in the core.
 //
-// The reader must never read past the end, or allocate by a count it has not compared with its limit.
+// The reader must never read past the end, and must check every count against its limit before allocating.
 
 struct ConfigurationWriter {
     private(set) var bytes: [UInt8] = []
@@ -79,7 +79,7 @@ struct ConfigurationReader {
         return nodes
     }
 
-    /// At least one range; they ascend, and an id lies between any two.
+    /// Reads one or more ranges, which must be ascending and separated by at least one id.
     mutating func ranges(_ field: String) throws(ConfigurationDecodingError) -> [ClosedRange<NodeID>] {
         var ranges: [ClosedRange<NodeID>] = []
         for _ in 0..<(try count(field)) {
@@ -129,7 +129,7 @@ struct ConfigurationReader {
     private mutating func number(_ field: String, bytes count: Int) throws(ConfigurationDecodingError) -> UInt64 {
         guard bytes.count - offset >= count else { throw problem("\(field) cut short") }
         var value: UInt64 = 0
-        for place in 0..<count { value |= UInt64(bytes[offset + place]) << UInt64(8 * place) }
+        for byteIndex in 0..<count { value |= UInt64(bytes[offset + byteIndex]) << UInt64(8 * byteIndex) }
         offset += count
         return value
     }

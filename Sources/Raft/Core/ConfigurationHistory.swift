@@ -1,10 +1,11 @@
-/// The configurations this node's log holds, from the last one that is applied to the newest.
+/// The configurations in this node's log, from the last applied one to the newest.
 ///
-/// The newest is in force, whether committed or not (thesis §4.1, catalogue bug 25); those before it are what a
-/// truncation goes back to, by as many as it removed (bugs 29, 31, 32). This code owns the list, and which of it is
-/// committed. The list must never be empty, or hold a configuration whose entry is no longer in the log.
+/// The newest is active whether or not it is committed (thesis §4.1, catalogue bug 25). The earlier ones are needed to
+/// roll back when the log is truncated, possibly by several configurations (bugs 29, 31, 32). The list is never empty
+/// and must not contain a configuration whose entry has been truncated.
 package struct ConfigurationHistory: Hashable, Sendable {
-    /// Ascending by index. The first is the one as of the start or of the last snapshot, later the last one applied.
+    /// Sorted by index. The first item is the configuration at startup, from the last snapshot, or the last one
+    /// applied.
     package private(set) var items: [LoggedConfiguration]
     private var committedPlace = 0
 
@@ -12,12 +13,12 @@ package struct ConfigurationHistory: Hashable, Sendable {
 
     var newest: LoggedConfiguration { items[items.count - 1] }
     var newestIndex: LogIndex { items[items.count - 1].index }
-    /// The last one at or below the commit index.
+    /// The last configuration at or below the commit index.
     package var committed: LoggedConfiguration { items[committedPlace] }
-    /// How many are in the log beyond the committed one.
+    /// The number of configurations after the committed one.
     var uncommittedCount: Int { items.count - 1 - committedPlace }
 
-    /// Votes in the committed configuration or in one after it.
+    /// Returns true if `node` is a voter in the committed configuration or any later one.
     func isVoterSinceCommitted(_ node: NodeID) -> Bool {
         for item in items[committedPlace...] where item.configuration.isVoter(node) { return true }
         return false
@@ -30,21 +31,21 @@ package struct ConfigurationHistory: Hashable, Sendable {
         items.append(item)
     }
 
-    /// Forgets every configuration whose entry is cut away; true when another one is in force now.
+    /// Removes the configurations at or after `index`. Returns true if the active configuration changed.
     mutating func truncate(from index: LogIndex) -> Bool {
         let before = items.count
         while items.count - 1 > committedPlace && newestIndex >= index { items.removeLast() }
         return items.count < before
     }
 
-    /// The commit index has reached `index`; true when another configuration is committed now.
+    /// Records that the commit index has reached `index`. Returns true if the committed configuration changed.
     mutating func commit(through index: LogIndex) -> Bool {
         let before = committedPlace
         while committedPlace + 1 < items.count && items[committedPlace + 1].index <= index { committedPlace += 1 }
         return committedPlace != before
     }
 
-    /// What is applied cannot be truncated: only the last applied one is kept of those.
+    /// Drops all applied configurations except the last, because applied entries cannot be truncated.
     mutating func prune(through applied: LogIndex) {
         while committedPlace > 0 && items[1].index <= applied {
             items.removeFirst()
@@ -52,9 +53,9 @@ package struct ConfigurationHistory: Hashable, Sendable {
         }
     }
 
-    /// A snapshot covers the log up to `position`. Its configuration counts, and those after it whose entries survive
-    /// in the log; none that stood only in a log that is dropped (bugs 29, 30).
-    /// - Parameter snapshot: nil when no configuration entry is among what the snapshot covers.
+    /// Adopts the configuration of a snapshot that covers the log through `position`. Later configurations are kept
+    /// only if the log is kept (bugs 29, 30).
+    /// - Parameter snapshot: nil if the snapshot covers no configuration entry.
     mutating func install(_ snapshot: LoggedConfiguration?, position: LogIndex, logSurvives: Bool) {
         var base = committed
         var survivors: [LoggedConfiguration] = []

@@ -1,37 +1,38 @@
-/// Proof that some node's disk holds an older state than it once had.
+/// Proof that the disk of some node has been rolled back to an older state.
 ///
-/// A correct cluster never shows what stands here, whatever messages are lost, late, doubled or out of order, and whenever
-/// nodes crash: each case rests on what a leader of the same or a later term than the one in which this node learned it
-/// must have. So a node that sees one was, or talks to one that was, put back from a copy, or lost what it had synced.
+/// These findings cannot occur in a correct cluster, even with crashes and lost, delayed, duplicated or reordered
+/// messages. Each relies on what any leader must have if its term is at least the term in which this node learned the
+/// entry. A finding therefore means that this node or its peer was restored from a copy or lost data it had synced.
 ///
-/// The list must never hold a case that mere delay could explain; the node that finds one stops.
+/// The node that makes a finding stops, so never add a case that a delayed message could explain.
 public struct Contradiction: Hashable, Sendable, CustomStringConvertible {
+    /// The inconsistency that was observed.
     public enum Finding: Hashable, Sendable {
-        /// The leader's log has another entry where this node's is committed.
+        /// The leader's log has a different entry at an index that this node has committed.
         case committedDiffers(own: LogPosition, leaders: LogPosition)
-        /// A snapshot of the leader has another entry where this node's is committed.
+        /// The leader's snapshot has a different entry at an index that this node has committed.
         case snapshotDiffers(own: LogPosition, snapshot: LogPosition)
-        /// The leader counts on an entry that this node acknowledged, and this node does not have it (any more).
+        /// The leader relies on an entry that this node acknowledged but no longer has.
         case acknowledgedIsMissing(LogIndex)
         /// The leader's log has changed within its term.
         case leaderChanged(own: LogPosition, leaders: LogPosition)
-        /// One place and one term, two entries.
+        /// Two different entries have the same index and term.
         case entryDiffers(LogPosition)
-        /// Another node sends as leader of the term that `leader` leads.
+        /// A second node acts as leader in the term that `leader` leads.
         case secondLeader(leader: NodeID)
-        /// After the same entry the leader's state is another one than this node's, and no majority confirms either.
+        /// The leader's state differs from this node's at the same index, and no majority confirms either state.
         case stateDiffers(LogIndex)
-        /// After the same entry a majority of the voters has one state, and this node has another.
+        /// This node's state differs from the state of a majority of the voters at the same index.
         case majorityDiffers(LogIndex)
-        /// Said by a leader: a follower has committed what this leader's log does not have.
+        /// Found by the leader: a follower has committed entries that the leader's log lacks.
         case followerIsAhead(committed: LogIndex)
     }
 
     public var finding: Finding
-    /// Whose message shows it.
+    /// The node whose message revealed the inconsistency.
     public var peer: NodeID
     public var term: Term
-    /// This node's commit index, and the end of its log.
+    /// This node's commit index. `last` is the end of its log.
     public var commit: LogIndex
     public var last: LogPosition
 
@@ -41,7 +42,10 @@ public struct Contradiction: Hashable, Sendable, CustomStringConvertible {
         case .majorityDiffers:
             return "\(facts). This cannot be unless the data of this node \(cause). Leave the other nodes running and "
                 + "rebuild this one from them: mneme recover --from-peers URL --data-dir DIR. That keeps the old "
-                + "directory. If it was the others that were put back, this node may hold the only copy of some writes: "
+                    + """
+                    directory. If it was the others that were put back, this node may hold the only copy of some \
+                    writes: 
+                    """
                 + "stop them instead, and start a new cluster from this directory with mneme restore --from DIR"
         case .stateDiffers:
             return "\(facts). This cannot be unless the data of one of the two \(cause). Do not rebuild either node "
@@ -61,8 +65,11 @@ public struct Contradiction: Hashable, Sendable, CustomStringConvertible {
         switch finding {
         case .committedDiffers(let mine, let theirs):
             return
-                "entry \(Self.name(mine)) is committed here, but \(leads) has one of term \(theirs.term.rawValue) there; "
-                + own
+                """
+                entry \(Self.name(mine)) is committed here, but \(leads) has one of term \(theirs.term.rawValue) \
+                there; 
+                """
+                    + own
         case .snapshotDiffers(let mine, let theirs):
             return "entry \(Self.name(mine)) is committed here, but \(leads) sends a snapshot with one of term "
                 + "\(theirs.term.rawValue) there; \(own)"
@@ -75,7 +82,10 @@ public struct Contradiction: Hashable, Sendable, CustomStringConvertible {
             return "\(leads) has another entry \(Self.name(position)) than this node; \(own)"
         case .secondLeader(let leader):
             return
-                "both node \(leader.rawValue) and \(peer) lead term \(term.rawValue): some node voted twice in it; \(own)"
+                """
+                both node \(leader.rawValue) and \(peer) lead term \(term.rawValue): some node voted twice in it; \
+                \(own)
+                """
         case .stateDiffers(let index):
             return
                 "after entry \(index.rawValue) \(leads) holds other rows than this node, and no majority confirms "
@@ -93,27 +103,30 @@ public struct Contradiction: Hashable, Sendable, CustomStringConvertible {
         "\(position.index.rawValue) of term \(position.term.rawValue)"
     }
 
-    /// What an operator can do; the same for everybody who finds that a directory is older than it was.
+    /// Recovery instructions for the operator, shared by all errors that report a rolled-back data directory.
     public static let waysOut =
         "Nothing was changed, and acknowledged writes may be in this directory alone: keep it. To go on with what the "
-        + "other nodes have, rebuild this one: mneme recover --from-peers URL --data-dir DIR sets the directory aside. To "
+            + """
+            other nodes have, rebuild this one: mneme recover --from-peers URL --data-dir DIR sets the directory \
+            aside. To 
+            """
         + "go on with what this one has, stop the others and found a new cluster from it: mneme restore --from DIR"
 }
 
 extension RaftCore {
-    /// Tells the node around that it has to stop. The message that showed it has no other effect.
+    /// Emits the effect that stops the node. The message that revealed the rollback is otherwise ignored.
     mutating func contradict(_ finding: Contradiction.Finding, shownBy peer: NodeID) {
         ignoredMessages += 1
         outbox.append(.contradiction(contradiction(finding, shownBy: peer)))
     }
 
-    /// Adds what this core knows to `finding`.
+    /// Combines `finding` with this core's term, commit index and last log position.
     public func contradiction(_ finding: Contradiction.Finding, shownBy peer: NodeID) -> Contradiction {
         Contradiction(finding: finding, peer: peer, term: term, commit: commit, last: log.last)
     }
 
-    /// Whether the entry at `position` of the current leader is another one than what is committed here. A leader has
-    /// everything that was committed in its term or before (paper §5.4.3).
+    /// Returns this node's committed entry at the index of `position` if it differs from the current leader's entry. A
+    /// leader must have every entry committed in or before its term (paper §5.4.3).
     func committedEntry(differingFrom position: LogPosition) -> LogPosition? {
         guard position.index <= commit, let own = log.term(at: position.index), own != position.term else { return nil }
         return LogPosition(index: position.index, term: own)

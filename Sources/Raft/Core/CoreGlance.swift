@@ -1,5 +1,5 @@
-/// The few numbers of a core that change when something worth looking at happened: cheap enough to compare after every
-/// event of a simulated run, where a whole status would cost more than the step itself.
+/// The key fields of a core's state. The simulator compares them after every event, where building a full `CoreStatus`
+/// would cost more than the step itself.
 public struct CoreGlance: Hashable, Sendable {
     public var role: Role
     public var term: Term
@@ -10,12 +10,13 @@ public struct CoreGlance: Hashable, Sendable {
     public var base: LogIndex
     public var durableIndex: LogIndex
     public var firstInMemory: LogIndex
-    /// Where the configuration in force stands in the log.
+    /// The log index of the active configuration.
     public var configurationIndex: LogIndex
 }
 
 extension RaftCore {
-    /// Mutating only in form: a caller that keeps its core in a class would else copy all of it to look at a part.
+    /// Returns the summary. It changes nothing, but is `mutating` so that a caller that stores the core in a class does
+    /// not copy the whole core.
     public mutating func glance() -> CoreGlance {
         CoreGlance(
             role: role, term: hardState.term, leader: leader, commit: commit, applied: applied, last: log.last,
@@ -23,7 +24,7 @@ extension RaftCore {
             configurationIndex: history.newestIndex)
     }
 
-    /// `clusterView` of what is applied, without the copy, as in `glance`.
+    /// Returns `clusterView` at the applied index. It is `mutating` only to avoid a copy, like `summary`.
     public mutating func viewInPlace(incarnation: UInt64) -> ClusterView {
         clusterView(incarnation: incarnation, applied: applied)
     }

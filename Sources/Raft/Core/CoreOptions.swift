@@ -1,47 +1,51 @@
-/// Limits and timings of one core. Time is in ticks, sizes in bytes of `Entry.costBytes`; nothing is ever unlimited
-/// (invariant 13).
+/// The limits and timeouts of a Raft core. Times are in ticks and sizes in bytes of `Entry.costBytes`. Every resource
+/// has a limit (invariant 13).
 public struct CoreOptions: Hashable, Sendable {
-    /// Ticks between two heartbeats of a leader; at least 1.
+    /// The leader's heartbeat interval. Must be at least 1.
     public var heartbeatTicks: Int
-    /// Shortest time T without a leader before a node stands for election; each wait is drawn from [T, 2T).
-    /// At least three heartbeats.
+    /// The minimum election timeout T. Each actual timeout is chosen at random from [T, 2T). Must be at least three
+    /// heartbeat intervals.
     public var electionTimeoutTicks: Int
-    /// Entries of one append message. One entry always fits, whatever its size.
+    /// The maximum size of the entries in one append message. A single entry is always allowed, whatever its size.
     public var appendBytesMax: Int
-    /// Sent to one peer and not yet acknowledged.
+    /// The maximum bytes sent to one peer and not yet acknowledged.
     public var inflightBytesMax: Int
     public var inflightMessagesMax: Int
-    /// Appended by a leader and not yet committed; beyond it proposals are refused (catalogue bug 71).
+    /// The maximum bytes appended but not yet committed. Above it, the leader rejects proposals (catalogue bug 71).
     public var uncommittedBytesMax: Int
-    /// Committed and not yet applied; beyond it a leader refuses proposals and a follower entries (bug 72).
+    /// The maximum bytes committed but not yet applied. Above it, a leader rejects proposals and a follower rejects
+    /// entries (bug 72).
     public var unappliedBytesMax: Int
-    /// A follower whose disk has become low still takes so many small entries. Disks that fill together are noticed a
-    /// moment apart, and a follower that missed one entry then could never help the next leader to commit.
+    /// The number of small entries that a follower still accepts after its disk space becomes low. Nodes whose disks
+    /// fill together notice it at slightly different times, and a follower that missed one entry in between could never
+    /// help the next leader commit.
     public var graceEntriesMax = 0
-    /// Applied, durable entries kept in memory for followers that lag a little.
+    /// The maximum bytes of applied, durable entries cached in memory for slightly lagging followers.
     public var tailBytesMax: Int
-    /// One proposal.
+    /// The maximum size of one proposal.
     public var entryBytesMax: Int
-    /// Reads waiting on this node, local and remote.
+    /// The maximum number of local and remote reads waiting on this node.
     public var readsMax: Int
-    /// Whether this node, as a leader, serves reads under a lease (thesis §6.4.1). Off by default. Every node of a
-    /// cluster must have the same value: it also makes a node wait a whole election timeout after its start before it
-    /// votes, because it may have forgotten a leader it heard.
+    /// Whether the leader serves reads under a leader lease (thesis §6.4.1). Off by default. All nodes must use the
+    /// same value, because it also makes a node wait one election timeout after startup before voting: the node may
+    /// have promised a leader not to vote before it restarted.
     public var leaseReads: Bool
-    /// Two clocks of the cluster may run apart by this much, in parts of a thousand; leases are shortened by it.
+    /// The maximum drift between two nodes' clocks, in parts per thousand. The leader lease is shortened by this
+    /// fraction.
     public var clockDriftPerThousand: Int
-    /// Length of a tick; only leases need it.
+    /// The duration of a tick. Only leader leases use it.
     public var tickNanoseconds: UInt64
-    /// The highest feature level this build can follow.
+    /// The highest feature level that this build supports.
     public var featureLevelMax: UInt16
-    /// A node with an empty log is elected only by every voter, not by a majority: a new cluster begins when all its
-    /// founding members are there. Otherwise two nodes whose directories were lost, started again with the founding list,
-    /// could elect each other and serve an empty cluster beside the real one (catalogue bug 9).
+    /// Whether a node with an empty log needs the votes of all voters instead of a majority, so that a new cluster
+    /// starts only when all initial members are present. Otherwise two nodes that lost their data directories and
+    /// restarted with the initial member list could elect each other and serve an empty cluster alongside the real one
+    /// (catalogue bug 9).
     public var foundsUnanimously: Bool
-    /// Names the data directory (`Member.incarnation`); zero when there is none to name.
+    /// Identifies this node's data directory (`Member.incarnation`). Zero if there is none.
     public var incarnation: UInt64
-    /// PreVote and check-quorum are always on in a real node. Only the simulator turns one off, because each masks bugs
-    /// that the other parts must be free of by themselves.
+    /// PreVote and CheckQuorum are always enabled in production. The simulator disables them because each can mask bugs
+    /// in the rest of the protocol.
     public var preVote: Bool
     public var checkQuorum: Bool
 
@@ -74,24 +78,24 @@ public struct CoreOptions: Hashable, Sendable {
         self.checkQuorum = checkQuorum
     }
 
-    /// The first option that makes no sense, in words; nil when all do.
+    /// A description of the first invalid option, or nil if all are valid.
     public var problem: String? {
-        if heartbeatTicks < 1 { return "heartbeatTicks is \(heartbeatTicks), the least is 1" }
+        if heartbeatTicks < 1 { return "heartbeatTicks is \(heartbeatTicks), but must be at least 1" }
         if electionTimeoutTicks < 3 * heartbeatTicks {
-            return "electionTimeoutTicks is \(electionTimeoutTicks), the least is 3 × heartbeatTicks"
+            return "electionTimeoutTicks is \(electionTimeoutTicks), but must be at least 3 × heartbeatTicks"
         }
         let sizes: [(String, Int)] = [
             ("appendBytesMax", appendBytesMax), ("inflightBytesMax", inflightBytesMax),
             ("inflightMessagesMax", inflightMessagesMax), ("uncommittedBytesMax", uncommittedBytesMax),
             ("unappliedBytesMax", unappliedBytesMax), ("entryBytesMax", entryBytesMax), ("readsMax", readsMax),
         ]
-        for (name, value) in sizes where value < 1 { return "\(name) is \(value), the least is 1" }
+        for (name, value) in sizes where value < 1 { return "\(name) is \(value), but must be at least 1" }
         if !(0..<1000).contains(clockDriftPerThousand) {
-            return "clockDriftPerThousand is \(clockDriftPerThousand), it must be from 0 to 999"
+            return "clockDriftPerThousand is \(clockDriftPerThousand), but must be from 0 to 999"
         }
         if electionTimeoutTicks > 1 << 20 || tickNanoseconds < 1 || tickNanoseconds > 1 << 40 {
-            return "an election timeout of \(electionTimeoutTicks) ticks of \(tickNanoseconds) ns cannot be measured"
+            return "an election timeout of \(electionTimeoutTicks) ticks of \(tickNanoseconds) ns is out of range"
         }
-        return tailBytesMax < 0 ? "tailBytesMax is \(tailBytesMax), the least is 0" : nil
+        return tailBytesMax < 0 ? "tailBytesMax is \(tailBytesMax), but must be at least 0" : nil
     }
 }

@@ -1,5 +1,6 @@
-/// A picture of one core for status pages, metrics and tests. A value: it does not follow the core.
+/// A point-in-time copy of a core's state for status pages, metrics and tests.
 public struct CoreStatus: Hashable, Sendable {
+    /// The leader's view of one peer's replication progress.
     public struct Peer: Hashable, Sendable {
         public var peer: NodeID
         public var match: LogIndex
@@ -7,13 +8,13 @@ public struct CoreStatus: Hashable, Sendable {
         public var state: Progress.State
         public var inflightMessages: Int
         public var inflightBytes: Int
-        /// Ticks since the peer last answered this leader.
+        /// Ticks since the peer last responded to this leader.
         public var silentTicks: Int
-        /// Receives everything, counts nowhere.
+        /// Whether the peer is a non-voting member.
         public var isLearner: Bool
-        /// It would not hold up a commit for longer than an election timeout; always true of voters.
+        /// Whether the peer would delay a commit by at most an election timeout. Always true for voters.
         public var isCaughtUp: Bool
-        /// The highest feature level it announced to this leader; zero when it did not yet.
+        /// The highest feature level that the peer has announced to this leader, or zero if it has not announced one.
         public var featureLevelMax: UInt16
         public var storageIsLow: Bool
     }
@@ -22,51 +23,52 @@ public struct CoreStatus: Hashable, Sendable {
     public var role: Role
     public var term: Term
     public var leader: NodeID?
-    /// This configuration is in force, whether committed or not.
+    /// The active configuration, which may be uncommitted.
     public var configuration: Configuration
-    /// Index of the entry that brought it; zero for the one the cluster was founded with.
+    /// The log index of `configuration`, or zero for the initial configuration.
     public var configurationIndex: LogIndex
-    /// A committed configuration no longer has this node, or names another data directory under its id.
+    /// Whether this node has been removed, or the configuration records a different data directory for its id.
     public var isExcluded: Bool
-    /// Leadership is being handed over.
+    /// Whether a leadership transfer is in progress.
     public var isTransferring: Bool
-    /// Lease reads are served without asking anyone, as of the clock last read.
+    /// Whether the leader lease was valid at the last clock reading, so that reads need no quorum round.
     public var leaseIsValid: Bool
     public var storageIsLow: Bool
     public var commit: LogIndex
     public var applied: LogIndex
     public var lastIndex: LogIndex
-    /// Where the entries of the log's last term begin. On a leader that is its own term.
+    /// The index of the first entry of the log's last term. On a leader, that is its own term.
     public var lastTermStart: LogIndex
     /// The log starts after this position.
     public var base: LogPosition
     public var durableIndex: LogIndex
     /// A leader lists every other member, in ascending order; other nodes list none.
     public var peers: [Peer]
-    /// Leader only: no members any more, but not yet told so; messages to them still come.
+    /// Leader only: removed members that still receive messages because they have not yet learned of their removal.
     public var departing: [NodeID]
-    /// Ticks since the leader was heard; zero on the leader.
+    /// Ticks since the last message from the leader. Zero on the leader.
     public var ticksSinceLeaderHeard: Int
-    /// Appended and not committed, as this node knows it.
+    /// Bytes appended but not known by this node to be committed.
     public var uncommittedBytes: Int
-    /// Committed and not applied.
+    /// Bytes committed but not yet applied.
     public var unappliedBytes: Int
     public var bytesInMemory: Int
     public var readsWaiting: Int
-    /// Writes asked for and not yet reported durable.
+    /// The number of writes requested but not yet reported durable.
     public var writesPending: Int
-    /// Messages dropped because no correct node of this cluster sends them. Anything but zero deserves a look.
+    /// The number of messages dropped because no correct member would send them. A nonzero value should be
+    /// investigated.
     public var ignoredMessages: UInt64
 }
 
 extension RaftCore {
-    /// The current term, without the cost of a whole status.
+    /// The current term. Cheaper than building `status`.
     public var currentTerm: Term { hardState.term }
 
-    /// Leader only: nothing came from `peer` for an election timeout; true for every node on anyone else.
+    /// Returns true if `peer` has not responded for an election timeout. Always true on a node that is not the leader.
     public func isSilent(_ peer: NodeID) -> Bool {
-        guard let place = placeOfPeer(peer) else { return true }
-        return peers[place].silentTicks >= options.electionTimeoutTicks
+        guard let peerIndex = placeOfPeer(peer) else { return true }
+        return peers[peerIndex].silentTicks >= options.electionTimeoutTicks
     }
 
     public var status: CoreStatus {

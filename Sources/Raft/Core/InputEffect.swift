@@ -1,44 +1,47 @@
-// The two closed enums through which the core touches the world: what it hears (`Input`) and what it asks (`Effect`).
+// The core's interface to the outside: the events it receives (`Input`) and the actions it requests (`Effect`).
 //
-// Storage is a message (etcd-io/raft's asynchronous storage writes, thesis §10.2.1): the core asks for persistence and
-// hears of its completion by number; everything that must not leave before is held back inside the core until then.
+// Storage is asynchronous, as in etcd-io/raft (thesis §10.2.1). The core requests a write and is later notified of its
+// completion by sequence number. Messages that depend on the write are held in the core until then.
 
-/// What the core hears.
+/// An event passed to the core.
 public enum Input: Hashable, Sendable {
     /// One unit of logical time has passed.
     case tick
     case message(Message)
     /// Proposals of this node's own clients. Followers forward them.
     case propose([Proposal])
-    /// A linearizable read of this node's own client, named by `ReadID`.
+    /// A linearizable read from a local client, identified by a `ReadID`.
     case read(ReadID)
-    /// This read is served under the leader's lease while one holds (thesis §6.4.1), else like `read`.
+    /// A read that is served under the leader lease if the lease is valid (thesis §6.4.1), and otherwise like `read`.
     case leaseRead(ReadID)
-    /// Monotonic time (it counts also while the machine sleeps), given before the other inputs of a step but read after
-    /// they came: a read is judged by it, and must not have come later. Only leases look at it, so a node without lease
-    /// reads may leave it out.
+    /// The monotonic time, including time spent suspended. Pass it before the other inputs of a step, but read the
+    /// clock after they arrived: the leader lease is checked against this time, so no read may be later. A node without
+    /// leader lease reads can omit it.
     case clock(nanoseconds: UInt64)
-    /// Hand leadership to `target`, or to the fittest voter; followers pass it on. Whoever asks watches the status.
+    /// Transfers leadership to `target`, or to the best voter if nil. Followers forward the request. There is no
+    /// response; the caller observes the status.
     case transferLeadership(target: NodeID?)
-    /// The disk is nearly full (or has room again): take no new entries, keep voting and hearing.
+    /// Disk space has become low (true) or recovered (false). While it is low, the node rejects new entries but still
+    /// votes and handles messages.
     case storageLow(Bool)
     /// The write `sequence` of `Effect.persist` and all before it are durable.
     case persisted(sequence: UInt64)
-    /// The state machine has applied everything up to here.
+    /// The state machine has applied all entries through this index.
     case applied(LogIndex)
-    /// Answer to `Effect.loadEntries`: entries contiguous from the asked index, at least one; or nil when the log no
-    /// longer holds them (compacted in between): the peer then needs a snapshot.
+    /// The result of `Effect.loadEntries`: one or more contiguous entries from the requested index. nil means that they
+    /// have been compacted, so the peer needs a snapshot.
     case entriesLoaded(peer: NodeID, from: LogIndex, entries: [Entry]?)
-    /// Answer to `Effect.sendSnapshot`. `position` is what the peer now holds; nil when sending failed.
+    /// The result of `Effect.sendSnapshot`. `position` is the snapshot that the peer installed, or nil if sending
+    /// failed.
     case snapshotSent(peer: NodeID, position: LogPosition?)
-    /// A snapshot from `leader` was verified, installed in the state machine and made durable there. The core drops or
-    /// keeps its log by log matching (invariant 14) and asks for the log to be reset accordingly.
+    /// A snapshot from the leader has been verified and durably installed in the state machine. The core keeps its log
+    /// if it matches the snapshot, and otherwise requests a log reset (invariant 14).
     case snapshotInstalled(position: LogPosition, configuration: LoggedConfiguration?)
-    /// The durable log now starts after `through`: everything at or before it is gone.
+    /// The durable log has been compacted and now starts after `through`.
     case compacted(through: LogPosition)
 }
 
-/// Names one local read until it is answered.
+/// Identifies a local read until it completes.
 public struct ReadID: RawRepresentable, Hashable, Comparable, Sendable {
     public var rawValue: UInt64
     public init(rawValue: UInt64) { self.rawValue = rawValue }
@@ -46,41 +49,40 @@ public struct ReadID: RawRepresentable, Hashable, Comparable, Sendable {
     public static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 }
 
-/// What the core asks of the node around it, in this order. The node must not reorder `persist`, `apply` or `send`
-/// effects among their own kind.
+/// An action that the core requests from the node, in order. The node must not reorder `persist`, `apply` or `send`
+/// effects within their kind.
 public enum Effect: Hashable, Sendable {
-    /// Send now. Messages that depend on durability are emitted only once it is reported, so all sends are immediate.
+    /// Send the message immediately. The core holds back messages that depend on a write until the write is durable.
     case send(Message)
-    /// Make this durable, in order; then report `Input.persisted(sequence:)`. Several may be made durable by one sync.
+    /// Write this durably, in order, then report `Input.persisted(sequence:)`. One sync may cover several requests.
     case persist(PersistRequest)
     /// These entries are committed: apply them, in order. Contiguous with the previous `apply`.
     case apply([Entry])
-    /// The named local reads may be answered by the state machine as soon as it has applied `index`.
+    /// These local reads can be served as soon as the state machine has applied `index`.
     case readReady(reads: [ReadID], index: LogIndex)
-    /// The named local reads cannot be served; nothing was read.
+    /// These local reads were rejected.
     case readRefused(reads: [ReadID], reason: RefusalReason)
-    /// The named local proposals were refused before being appended anywhere.
+    /// These local proposals were rejected and have not been appended to any log.
     case proposalsRefused(proposals: [ProposalID], reason: RefusalReason)
     /// Read entries from the durable log for a peer that lags behind the in-memory tail.
     case loadEntries(peer: NodeID, from: LogIndex, bytesMax: Int)
     /// The peer needs entries that the log no longer has: send it a snapshot of the state machine.
     case sendSnapshot(peer: NodeID)
-    /// Role, term or known leader changed (for observers; carries the new values).
+    /// The role, term or known leader changed. Reports the new values to observers.
     case stateChanged(role: Role, term: Term, leader: NodeID?)
-    /// Another configuration is in force (appended, cut away again, or installed): talk to these members from now on.
-    /// First among the effects of its step. A leader goes on for a while to talk to members that left
-    /// (`CoreStatus.departing`), so their links must outlive this.
+    /// The active configuration changed by an append, a truncation or a snapshot; connect to these members. This is the
+    /// first effect of its step. A leader keeps sending to removed members for a while (`CoreStatus.departing`), so
+    /// their links must stay open.
     case configurationChanged(Configuration)
-    /// A committed configuration no longer has this node: it may stop. It votes and campaigns no more.
+    /// A committed configuration has removed this node, so it may stop. It no longer votes or campaigns.
     case removedFromCluster
-    /// Some node's disk is older than it was: stop at once, and say so. What this node does after it counts for nothing.
+    /// Some node's disk was rolled back. The node must stop immediately and report it, and must ignore later effects.
     case contradiction(Contradiction)
 }
 
-/// One durable write: at most one each of a new hard state, a cut of the suffix, and entries to append; or a reset of
-/// the whole log to start after `resetTo`. Applied in the order: reset, truncation, entries, hard state.
+/// One durable write. Its parts are optional and are applied in this order: log reset, truncation, entries, hard state.
 public struct PersistRequest: Hashable, Sendable {
-    /// Grows by one per request.
+    /// Increases by one with each request.
     public var sequence: UInt64
     public var hardState: HardState?
     /// Drop every entry with an index at or above this before appending.

@@ -1,8 +1,9 @@
-// The numbered safety invariants of consensus and the one way to demand them.
+// The numbered Raft safety invariants and the inexpensive checks that run after each step.
 //
-// This code owns numbers and names (the same in every message, test and document) and the cheap check after each step.
-// The checks must never be compiled out. A broken invariant stops the node; going on would spread the damage.
+// Messages, tests and documentation use the same numbers. The checks must never be compiled out. A violation stops the
+// node, because continuing would spread the damage.
 
+/// A Raft safety invariant. The raw value is the number used in messages, tests and documentation.
 public enum Invariant: Int, CaseIterable, Sendable {
     case electionSafety = 1
     case oneVotePerTerm = 2
@@ -24,33 +25,35 @@ public enum Invariant: Int, CaseIterable, Sendable {
     case committedOnceForEver = 18
     case leaseIsExclusive = 21
 
-    /// The sentence that holds.
+    /// The invariant stated as a sentence.
     public var statement: String {
         switch self {
         case .electionSafety: "a term has at most one leader"
         case .oneVotePerTerm: "a node votes once per term, across restarts"
-        case .termNeverDecreases: "the term never decreases, is durable before it is told, and covers the log"
-        case .logIsContiguous: "log indexes are contiguous, terms do not fall, a leader only appends"
+        case .termNeverDecreases:
+            "the term never decreases, is durable before it is sent, and is at least the last entry's term"
+        case .logIsContiguous: "log indexes are contiguous, terms never decrease, and a leader only appends"
         case .appliedCommitLastOrder: "applied ≤ commit ≤ last index, and neither of the first two decreases"
         case .leaderCommitsOwnTermOnly: "a leader commits by counting only entries of its own term"
-        case .committedNeverTruncated: "nothing at or below the commit index is cut or changed"
+        case .committedNeverTruncated: "entries at or below the commit index are never truncated or changed"
         case .progressIsConsistent: "match < next, match ≤ last index, in-flight bytes within the window"
-        case .acknowledgedIsDurable: "acknowledgements and votes leave after the write they vouch for"
+        case .acknowledgedIsDurable: "acknowledgements and votes are sent only after they are durable"
         case .readsAreConfirmed: "reads wait for an own-term commit and a later confirmation by a quorum"
         case .configurationIsSound: "a configuration has voters and its quorums intersect"
-        case .onlyVotersCampaign: "only voters stand, of a configuration that no committed one replaced"
+        case .onlyVotersCampaign:
+            "only voters campaign, and only under a configuration that no committed one has replaced"
         case .everythingIsBounded: "every queue has a stated bound"
         case .snapshotMatchesOrReplaces: "a snapshot keeps a matching log and replaces any other"
         case .logMatching: "equal index and term mean equal entry and equal predecessors"
         case .leaderCompleteness: "every committed entry is in the log of each later leader"
         case .stateMachineSafety: "equal applied index means equal state"
         case .committedOnceForEver: "a committed entry is durable on a quorum and never replaced"
-        case .leaseIsExclusive: "while a lease holds, no other leader is elected and no transfer was begun"
+        case .leaseIsExclusive: "while a leader lease is valid, no other leader is elected and no transfer has started"
         }
     }
 
-    /// Stops the process when `condition` is false. `fatalError` rather than `precondition` because the latter prints
-    /// nothing in release builds, and the number is what an operator needs.
+    /// Stops the process if `condition` is false. It uses `fatalError` because `precondition` prints nothing in release
+    /// builds, and the operator needs the invariant's number.
     @inlinable
     public static func require(
         _ invariant: Invariant, _ condition: @autoclosure () -> Bool, _ detail: @autoclosure () -> String
@@ -65,7 +68,7 @@ public enum Invariant: Int, CaseIterable, Sendable {
 }
 
 extension RaftCore {
-    /// What can be checked in constant time (per peer) after every step.
+    /// Runs after every step and checks the invariants that take constant time per peer.
     func checkInvariants() {
         let last = log.last
         Invariant.require(
@@ -102,9 +105,10 @@ extension RaftCore {
         switch role {
         case .follower: break
         case .preCandidate, .candidate:
-            Invariant.require(.onlyVotersCampaign, standing.isEligible, "\(nodeID) stands and may not")
+            Invariant.require(.onlyVotersCampaign, standing.isEligible, "\(nodeID) is campaigning but is not eligible")
         case .leader:
-            // A leader that committed nothing yet may have taken over more than it knows to be committed.
+            // A new leader that has not committed an entry yet may not know which inherited configurations are
+            // committed.
             Invariant.require(
                 .configurationIsSound, history.uncommittedCount <= 1 || !ownTermIsCommitted,
                 "\(history.uncommittedCount) changes of membership are not committed")

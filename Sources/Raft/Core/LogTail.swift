@@ -1,17 +1,17 @@
-/// The log as the core sees it: the terms of all of it, the entries of its end.
+/// The core's view of the log: the term of every index, and the most recent entries in memory.
 ///
-/// This code owns `base`, the term runs of every index after it, and an in-memory tail that is the log's own end, not a
-/// copy that could diverge. Everything not yet applied or not yet durable is always in the tail. The tail must never do
-/// work proportional to the log's length, or hold an index twice.
+/// The in-memory tail is the authoritative end of the log, not a cache that could diverge. It always contains every
+/// entry that is not yet applied or not yet durable. No operation may take time proportional to the length of the log,
+/// and no index may be stored twice.
 public struct LogTail: Sendable {
     /// The log starts after this position.
     public private(set) var base: LogPosition
     public private(set) var lastIndex: LogIndex
     private(set) var runs: [TermRun]
-    /// Entries `head...` are alive; those before it are emptied and wait for the next compaction of the array.
+    /// Entries from `head` on are live. Earlier ones have had their payloads released and are removed by `reclaim`.
     private var storage: [Entry]
-    /// `costs[i]`: bytes of everything ever put in the tail up to and including `storage[i]`. Differences give the cost
-    /// of any range at once, so no byte counter can be forgotten on a term change (catalogue bug 71).
+    /// Prefix sums: `costs[i]` is the total cost of the entries added through `storage[i]`. The cost of any range is a
+    /// difference of two sums, so there is no separate byte counter to reset on a term change (catalogue bug 71).
     private var costs: [Int]
     private var head: Int
     private var costBeforeHead: Int
@@ -34,11 +34,11 @@ public struct LogTail: Sendable {
         checkLoaded()
     }
 
-    /// What was loaded from the disk must be whole before anything is built on it (catalogue bugs 3, 64).
+    /// Checks that the log loaded from disk is consistent before it is used (catalogue bugs 3, 64).
     private func checkLoaded() {
         var previous = base
-        for (place, run) in runs.enumerated() {
-            let firstIsRight = place > 0 ? run.first > previous.index : run.first == base.index.next
+        for (runIndex, run) in runs.enumerated() {
+            let firstIsRight = runIndex > 0 ? run.first > previous.index : run.first == base.index.next
             Invariant.require(
                 .logIsContiguous, firstIsRight && run.first <= lastIndex && run.term >= previous.term,
                 "term run \(run.term) from \(run.first) after \(previous)")
@@ -56,9 +56,9 @@ public struct LogTail: Sendable {
         }
     }
 
-    // MARK: Looking
+    // MARK: Queries
 
-    /// First index whose entry is in memory; one past the last when none is.
+    /// The first index whose entry is in memory, or `lastIndex + 1` if there is none.
     public var firstInMemory: LogIndex {
         let count = UInt64(storage.count - head)
         // A tail longer than the log is caught by `checkLoaded`.
@@ -73,30 +73,30 @@ public struct LogTail: Sendable {
     /// Bytes of the entries in memory.
     public var bytesInMemory: Int { (costs.last ?? costBeforeHead) - costBeforeHead }
 
-    /// The term at `index`; nil before the base and after the end.
+    /// Returns the term at `index`, or nil if `index` is before the base or after the last entry.
     public func term(at index: LogIndex) -> Term? {
         guard index >= base.index, index <= lastIndex else { return nil }
         if index == base.index { return base.term }
         return runs[runOf(index)].term
     }
 
-    /// True when the log holds exactly this position; a position at the base counts as held.
+    /// Returns true if the log has an entry with this index and term. The base position also matches.
     public func matches(_ position: LogPosition) -> Bool { term(at: position.index) == position.term }
 
-    /// What the entry at `index` answers; nil when it is not in memory.
+    /// Returns the proposal id of the entry at `index`, or nil if the entry is not in memory.
     public func proposal(at index: LogIndex) -> ProposalID? {
         let first = firstInMemory
         guard index >= first, index <= lastIndex else { return nil }
         return storage[head + index.distance(from: first)].proposal
     }
 
-    /// First index of the term that stands at `index` (which the log must hold), as far back as the log reaches.
+    /// Returns the first retained index with the same term as the entry at `index`, which must be in the log.
     public func firstIndex(ofTermAt index: LogIndex) -> LogIndex {
         guard index > base.index, index <= lastIndex else { return base.index }
         return runs[runOf(index)].first
     }
 
-    /// The last position not above `bound` whose term is at most `term`; nil when the log does not reach back so far.
+    /// Returns the last position at or below `bound` whose term is at most `term`, or nil if it has been compacted.
     public func lastPosition(notAbove bound: LogIndex, termAtMost term: Term) -> LogPosition? {
         var low = 0
         var high = runs.count
@@ -109,7 +109,8 @@ public struct LogTail: Sendable {
         return LogPosition(index: min(bound, end), term: runs[low - 1].term)
     }
 
-    /// Entries from `from` on, which must be in memory, at most `bytesMax` of them by cost, but at least one if any.
+    /// Returns entries starting at `from`, which must be in memory, up to a total cost of `bytesMax`. The first entry
+    /// is returned even if it exceeds the limit.
     public func entries(from: LogIndex, bytesMax: Int = .max) -> [Entry] {
         let first = firstInMemory
         Invariant.require(.logIsContiguous, from >= first, "\(from) is not in memory, the tail starts at \(first)")
@@ -139,7 +140,7 @@ public struct LogTail: Sendable {
         return storage[head + index.distance(from: first)].costBytes
     }
 
-    /// Cost of the entries after `after` up to `through`, as far as they are in memory.
+    /// Returns the total cost of the in-memory entries in the range (`after`, `through`].
     public func bytes(after: LogIndex, through: LogIndex) -> Int {
         max(0, costUpTo(through) - costUpTo(after))
     }
@@ -163,8 +164,9 @@ public struct LogTail: Sendable {
         return low
     }
 
-    // MARK: Changing
+    // MARK: Mutation
 
+    /// Appends `entry`, which must directly follow the last entry and must not have a lower term.
     public mutating func append(_ entry: Entry) {
         let end = last
         Invariant.require(
@@ -176,7 +178,7 @@ public struct LogTail: Sendable {
         lastIndex = entry.index
     }
 
-    /// Drops every entry at or above `from`. Only uncommitted entries may go, and those are all in memory.
+    /// Removes all entries at or above `from`. Only uncommitted entries may be removed, and those are always in memory.
     public mutating func truncate(from: LogIndex) {
         guard from <= lastIndex else { return }
         let first = firstInMemory
@@ -189,7 +191,7 @@ public struct LogTail: Sendable {
         if storage.count == head { forgetStorage() }
     }
 
-    /// Lets go of entries up to `through` (applied and durable) while the tail is above `bytesMax`.
+    /// Evicts entries up to `through`, which must be applied and durable, until the tail is no larger than `bytesMax`.
     public mutating func evict(through: LogIndex, bytesMax: Int) {
         guard bytesInMemory > bytesMax else { return }
         var first = firstInMemory
@@ -236,7 +238,7 @@ public struct LogTail: Sendable {
         head += 1
     }
 
-    /// Moves the living entries to the front once the dead ones are the larger half: constant work per entry.
+    /// Moves the live entries to the front once more than half of the array is evicted, for amortized constant time.
     private mutating func reclaim() {
         if head == storage.count {
             forgetStorage()

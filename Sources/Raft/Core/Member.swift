@@ -1,24 +1,24 @@
-/// One node of the cluster as the replicated configuration knows it.
+/// One node of the cluster, as recorded in the replicated configuration.
 ///
-/// This code owns the facts that outlive a process: where a node is reached, which data directory speaks for it, what
-/// it is to become. It must never hold what only a leader observes (that is `Progress`).
+/// It holds only information that must survive restarts: the address, the data directory and any pending promotion.
+/// State that only the leader observes belongs in `Progress`.
 public struct Member: Hashable, Sendable {
-    /// More bytes than any host name and port has (RFC 1035 §2.3.4 allows 255 for the name).
+    /// Large enough for any host name and port (RFC 1035 §2.3.4 allows 255 bytes for the name).
     public static let addressBytesMax = 300
     public static let priorityDefault: UInt8 = 100
 
     public var id: NodeID
-    /// `host:port` of its Raft listener; empty when it is reached without one (a group of one, a simulated node).
+    /// The `host:port` of the node's Raft listener. Empty if it has none, as in a single-node or simulated cluster.
     public var address: String
-    /// Names the data directory that speaks for this id. Zero: not known yet; the first leader that hears from the node
-    /// fills it in, and from then on another directory under the same id is a stranger (catalogue bug 9).
+    /// Identifies the node's data directory. It is zero until a leader first hears from the node and records it. After
+    /// that, messages from a different directory with the same node id are ignored (catalogue bug 9).
     public var incarnation: UInt64
-    /// Voters of the highest priority lead when they can.
+    /// The voters with the highest priority are preferred as leader.
     public var priority: UInt8
-    /// A learner that becomes a voter by itself as soon as it has caught up. Survives a change of leader, because it
-    /// stands in the configuration.
+    /// Whether this learner is promoted automatically once it has caught up. The flag is part of the configuration, so
+    /// it survives a leader change.
     public var isJoining: Bool
-    /// While `isJoining` is set, this names the voter that leaves in the same change that makes this one a voter.
+    /// While `isJoining` is set, the voter to remove in the same change that promotes this member.
     public var replaces: NodeID?
 
     public init(

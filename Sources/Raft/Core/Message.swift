@@ -1,14 +1,13 @@
-/// What nodes say to each other. Closed: a message this version does not know is refused at decoding, never guessed.
+/// A Raft message with its sender, receiver and the sender's term.
 ///
-/// Messages must never know how they are framed or carried (see `Raft/Wire`).
-///
-/// One message with its sender, receiver and the sender's term.
+/// The set of messages is closed: the decoder rejects unknown kinds. Framing and transport are in `Raft/Wire`, and
+/// messages must not depend on them.
 public struct Message: Hashable, Sendable {
     public var from: NodeID
     public var to: NodeID
     public var term: Term
-    /// Names the sender's data directory. A member whose directory was lost comes back with another one, and is not
-    /// listened to any more (catalogue bug 9). Zero: the sender does not tell.
+    /// Identifies the sender's data directory, or is zero if unspecified. A member that lost its directory restarts
+    /// with a different incarnation, and its messages are ignored (catalogue bug 9).
     public var incarnation: UInt64
     public var body: MessageBody
 
@@ -21,8 +20,10 @@ public struct Message: Hashable, Sendable {
     }
 }
 
+/// The kind and content of a Raft message.
 public enum MessageBody: Hashable, Sendable {
-    /// Would you vote for me in `Message.term` (the term I *would* campaign in)? Changes nobody's state (thesis §9.6).
+    /// Asks whether the receiver would grant a vote in `Message.term`, the sender's next term. It changes no state on
+    /// either node (thesis §9.6).
     case preVoteRequest(VoteRequest)
     case preVoteReply(VoteReply)
     case voteRequest(VoteRequest)
@@ -34,24 +35,26 @@ public enum MessageBody: Hashable, Sendable {
     case heartbeatReply(HeartbeatReply)
     /// Proposals of a follower's clients, forwarded to the leader.
     case forward(ForwardRequest)
-    /// Which forwarded proposals were refused *before* being appended, so that they may safely be tried again.
+    /// Forwarded proposals that were rejected *before* being appended, so they are safe to retry.
     case forwardRefused(ForwardRefusal)
-    /// A follower asks for a read index (thesis §6.4); one `context` stands for all reads waiting there.
+    /// A follower requests a read index (thesis §6.4). One `context` covers all reads waiting on that follower.
     case readRequest(ReadRequest)
     case readReply(ReadReply)
-    /// One piece of a state-machine snapshot; handled by the node around the core, which is told the result.
+    /// One chunk of a state machine snapshot. The node handles it and reports the result to the core.
     case snapshotChunk(SnapshotChunk)
     case snapshotReply(SnapshotReply)
-    /// The leader asks the receiver to stand at once (thesis §3.10); its own lease and proposals end before it is sent.
+    /// The leader tells the receiver to campaign immediately (thesis §3.10). Before sending it, the leader gives up its
+    /// leader lease and stops accepting proposals.
     case timeoutNow
-    /// A follower passes on that leadership shall go to `target`; nil: to whoever is fittest.
+    /// A follower forwards a request to transfer leadership to `target`, or to the best voter if nil.
     case transferRequest(target: NodeID?)
 }
 
+/// The arguments of a RequestVote or PreVote request.
 public struct VoteRequest: Hashable, Sendable {
     /// The candidate's last log position.
     public var last: LogPosition
-    /// The leader itself asked for this election, so its followers need not protect it (thesis §4.2.3).
+    /// Whether the leader requested this election, in which case followers ignore leader stickiness (thesis §4.2.3).
     public var isTransfer: Bool
     public init(last: LogPosition, isTransfer: Bool = false) {
         self.last = last
@@ -59,10 +62,11 @@ public struct VoteRequest: Hashable, Sendable {
     }
 }
 
+/// The response to a `VoteRequest`.
 public struct VoteReply: Hashable, Sendable {
     public var granted: Bool
-    /// The candidate was removed by a configuration that the sender knows to be committed. Ids are not used twice, so
-    /// one such answer settles it for good.
+    /// Whether the sender has a committed configuration that removes the candidate. Ids are never reused, so one such
+    /// response is final.
     public var isRemoved: Bool
     public init(granted: Bool, isRemoved: Bool = false) {
         self.granted = granted
@@ -70,10 +74,11 @@ public struct VoteReply: Hashable, Sendable {
     }
 }
 
+/// The arguments of an AppendEntries request.
 public struct AppendRequest: Hashable, Sendable {
-    /// Position just before `entries`; the follower must hold exactly it.
+    /// The position directly before `entries`. The follower's log must match it.
     public var previous: LogPosition
-    /// Contiguous from `previous.index + 1`. Empty is a probe.
+    /// Contiguous entries starting at `previous.index + 1`. An empty list is a probe.
     public var entries: [Entry]
     public var commit: LogIndex
     public init(previous: LogPosition, entries: [Entry], commit: LogIndex) {
@@ -83,24 +88,27 @@ public struct AppendRequest: Hashable, Sendable {
     }
 }
 
+/// The response to an `AppendRequest`.
 public struct AppendReply: Hashable, Sendable {
+    /// Whether the follower's log matched.
     public enum Result: Hashable, Sendable {
-        /// Everything up to here is durable at the follower and matches the leader's log. It may be less than was
-        /// sent: a follower that cannot keep up answers short (catalogue bug 72).
+        /// The follower's log is durable and matches the leader's through this index. A follower that cannot keep up
+        /// may acknowledge less than was sent (catalogue bug 72).
         case matched(LogIndex)
-        /// No entry `rejected` at the follower. `hint` is where to go on: its term there, or at its `lastIndex` if its
-        /// log is too short, and the first index of that term in the follower's log (catalogue bug 23).
+        /// The follower has no matching entry at `rejected`. `hint` tells the leader where to resume: the follower's
+        /// term at that index (or at `lastIndex` if its log is shorter) and the first index of that term (catalogue bug
+        /// 23).
         case conflict(rejected: LogIndex, hint: LogPosition, lastIndex: LogIndex)
     }
     public var result: Result
     public init(result: Result) { self.result = result }
 }
 
-/// The state of one node after one entry: equal on all, or they are no replicas.
+/// A checksum of one node's state machine at a log index. It must be equal on all replicas.
 public struct StateMark: Hashable, Sendable {
-    /// Zero: nothing is said.
+    /// The applied index, or zero if there is no checksum.
     public var index: LogIndex
-    /// The first eight bytes of the digest of the state there.
+    /// The first eight bytes of the state digest at `index`.
     public var word: UInt64
     public init(index: LogIndex, word: UInt64) {
         self.index = index
@@ -112,17 +120,19 @@ public struct StateMark: Hashable, Sendable {
     public static let none = StateMark(index: .zero, word: 0)
 }
 
+/// The leader's periodic message to a follower.
 public struct Heartbeat: Hashable, Sendable {
-    /// Never beyond what the receiver is known to match.
+    /// The commit index, capped at the receiver's match index.
     public var commit: LogIndex
-    /// Number of the leadership-confirmation round; grows within a term.
+    /// The number of the leadership confirmation round. It increases within a term.
     public var round: UInt64
-    /// End of what the receiver had been sent a heartbeat interval ago, as far as it is still owed an answer for; zero:
-    /// nothing. A receiver that does not have it says so: the message was lost.
+    /// The last index sent to the receiver at least one heartbeat interval ago, or zero if that index is acknowledged.
+    /// A receiver that lacks it reports a conflict, because the append was lost.
     public var sent: LogIndex
-    /// What the leader has applied; filled in and compared by the nodes around the cores.
+    /// The checksum of the leader's applied state. `RaftNode` sets and compares it; the core ignores it.
     public var state: StateMark
-    /// Through this index a majority of the voters is known to have the leader's digests; zero: unknown.
+    /// The highest index at which a majority of the voters is known to have the leader's state digest, or zero if
+    /// unknown.
     public var agreed: LogIndex
     public init(
         commit: LogIndex, round: UInt64, sent: LogIndex = .zero, state: StateMark = .none, agreed: LogIndex = .zero
@@ -135,19 +145,24 @@ public struct Heartbeat: Hashable, Sendable {
     }
 }
 
+/// A follower's response to a `Heartbeat`.
 public struct HeartbeatReply: Hashable, Sendable {
     public var round: UInt64
-    /// The highest feature level this node can follow; the leader raises the cluster's when all can.
+    /// The highest feature level that the sender supports. The leader raises the cluster's level once all members
+    /// support it.
     public var featureLevelMax: UInt16
-    /// This repeats `AppendReply.matched`, in case that answer was lost. Zero says nothing.
+    /// Repeats `AppendReply.matched` in case that response was lost. Zero if there is nothing to report.
     public var matched: LogIndex
-    /// Takes no entries now, but those that a leader needs to lead at all: apply is behind, or storage is low.
+    /// Whether the sender accepts only essential entries (see `RaftCore.isEssential`), because apply is lagging or disk
+    /// space is low.
     public var hasNoRoom: Bool
-    /// Its disk is nearly full.
+    /// Whether the sender's disk is nearly full.
     public var storageIsLow: Bool
-    /// How long this node, from the moment it handled the heartbeat, votes for nobody else; zero: it promises nothing.
+    /// How long the sender promises not to vote for another node, measured from when it handled the heartbeat. Zero
+    /// means no promise. The leader lease relies on it.
     public var promiseNanoseconds: UInt64
-    /// This node's state at the index that the leader named, or at an earlier one if it is behind. The core ignores it.
+    /// The sender's state checksum at the index in the heartbeat, or at an earlier index if it is behind. The core
+    /// ignores it.
     public var state: StateMark
     public init(
         round: UInt64, featureLevelMax: UInt16 = 0, matched: LogIndex = .zero, hasNoRoom: Bool = false,
@@ -163,11 +178,13 @@ public struct HeartbeatReply: Hashable, Sendable {
     }
 }
 
+/// Proposals that a follower forwards to the leader.
 public struct ForwardRequest: Hashable, Sendable {
     public var proposals: [Proposal]
     public init(proposals: [Proposal]) { self.proposals = proposals }
 }
 
+/// Forwarded proposals that the leader rejected without appending them.
 public struct ForwardRefusal: Hashable, Sendable {
     public var proposals: [ProposalID]
     public var reason: RefusalReason
@@ -177,10 +194,10 @@ public struct ForwardRefusal: Hashable, Sendable {
     }
 }
 
-/// Why a proposal or a read was refused. In every case nothing was appended: trying again cannot do it twice.
+/// The reason why a proposal or read was rejected. Nothing was appended, so a retry cannot apply it twice.
 public enum RefusalReason: UInt8, Sendable, CaseIterable {
     case noLeader = 1
-    /// The node that was asked does not lead (any more).
+    /// The receiving node is not the leader.
     case notLeader = 2
     /// Too many bytes are appended but not yet committed or applied.
     case overloaded = 3
@@ -188,30 +205,34 @@ public enum RefusalReason: UInt8, Sendable, CaseIterable {
     case stopping = 4
     /// The entry is larger than `entryBytesMax`.
     case tooLarge = 5
-    /// Leadership is being handed over.
+    /// A leadership transfer is in progress.
     case transferring = 6
-    /// The leader's disk is nearly full; it takes no new entries but keeps voting.
+    /// The disk of the leader, or of too many voters to form a quorum, is nearly full.
     case diskFull = 7
-    /// A change of membership is under way, or the leader has not committed anything in its term yet.
+    /// A membership change is in progress, or the leader has not committed an entry in its term yet.
     case changeUnderWay = 8
-    /// The change makes no sense in the configuration in force.
+    /// The membership change is not valid for the active configuration.
     case invalidChange = 9
     /// The learner to promote has not caught up.
     case notCaughtUp = 10
-    /// Too few of the voters to be answer now: the change would stop the cluster (catalogue bug 28).
+    /// Too few voters of the new configuration are responding, so the change would stall the cluster (catalogue bug
+    /// 28).
     case quorumUnreachable = 11
-    /// Lease reads are turned off in this cluster.
+    /// Leader lease reads are disabled in this cluster.
     case leasesOff = 12
 }
 
+/// A follower's request for a read index. The reply repeats `context`.
 public struct ReadRequest: Hashable, Sendable {
     public var context: UInt64
     public init(context: UInt64) { self.context = context }
 }
 
+/// The response to a `ReadRequest`.
 public struct ReadReply: Hashable, Sendable {
     public var context: UInt64
-    /// nil: refused (not the leader, or leadership was lost before it was confirmed); the reader may ask again.
+    /// The read index. nil if the sender is not the leader or lost leadership before confirming it; the read can be
+    /// retried.
     public var index: LogIndex?
     public init(context: UInt64, index: LogIndex?) {
         self.context = context
@@ -219,6 +240,7 @@ public struct ReadReply: Hashable, Sendable {
     }
 }
 
+/// One chunk of a snapshot file, with the metadata of the whole file.
 public struct SnapshotChunk: Hashable, Sendable {
     /// Last log position the snapshot covers.
     public var position: LogPosition
@@ -230,7 +252,7 @@ public struct SnapshotChunk: Hashable, Sendable {
     public var checksum: UInt32
     /// SHA-256 of the whole file; the receiver verifies it before installing.
     public var fileDigest: [UInt8]
-    /// What the state machine that made the file calls its layout; a receiver that cannot read it refuses at once.
+    /// The format version of the snapshot file. A receiver that cannot read it rejects the snapshot immediately.
     public var format: UInt16
     public var bytes: [UInt8]
     public init(
@@ -248,9 +270,11 @@ public struct SnapshotChunk: Hashable, Sendable {
     }
 }
 
+/// The receiver's progress or final result for a snapshot transfer.
 public struct SnapshotReply: Hashable, Sendable {
     public var identifier: UInt64
-    /// Next byte the receiver wants; equal to the total only when the snapshot is installed and durable.
+    /// The offset of the next byte that the receiver expects. It equals the total size only once the snapshot is
+    /// durably installed.
     public var nextOffsetBytes: UInt64
     public var installed: Bool
     /// The receiver gave up on this snapshot (bad digest, disk error, or it no longer needs it).

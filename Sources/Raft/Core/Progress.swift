@@ -1,62 +1,62 @@
-/// What a leader knows of one peer, and how much it may send it.
+/// The leader's replication state for one peer: the match and next indexes and the in-flight window.
 ///
-/// This code owns match and next, the replication state, the in-flight window. It must never let `match` fall within a
-/// term (invariant 8), or wait for ever (catalogue bug 39: every window has a time-out).
+/// `match` never decreases within a term (invariant 8). Every wait has a timeout (catalogue bug 39).
 public struct Progress: Hashable, Sendable {
+    /// How the leader is currently replicating to the peer.
     public enum State: String, Sendable {
-        /// Where the logs meet is unknown: one message at a time.
+        /// The last matching index is unknown, so the leader sends one message at a time.
         case probe
-        /// The logs meet: messages follow each other without waiting for answers.
+        /// The logs match, so the leader pipelines messages without waiting for responses.
         case replicate
         /// Entries for the peer are being read from the durable log.
         case loading
-        /// The peer is being sent a snapshot; no appends meanwhile.
+        /// A snapshot is being sent to the peer, and appends are paused.
         case snapshot
     }
 
     public let peer: NodeID
-    /// Highest index known to be durable at the peer and equal to ours.
+    /// The highest index known to be durable on the peer and to match the leader's log.
     public internal(set) var match: LogIndex = .zero
     /// Index of the next entry to send.
     public internal(set) var next: LogIndex
     public internal(set) var state: State = .probe
     public internal(set) var inflight: InflightWindow
-    /// It answered this leader since the last quorum check. Other messages do not count: a peer that cannot hear us but
-    /// asks for votes would otherwise keep a useless leader in office.
+    /// Whether the peer has responded since the last quorum check. Only responses count. Otherwise a peer that cannot
+    /// receive from the leader but requests votes would keep an ineffective leader in power.
     public internal(set) var recentActive = false
-    /// Ticks since the peer last answered this leader; counted from the election while it never did.
+    /// Ticks since the peer's last response, or since the election if it has not responded.
     public internal(set) var silentTicks = 0
-    /// It answered this leader at least once. Until then nobody knows whether it is there at all.
+    /// Whether the peer has responded to this leader at least once. Until then it is not assumed to be alive.
     public internal(set) var hasAnswered = false
 
-    /// It receives everything and counts nowhere.
+    /// Whether the peer is a non-voting member.
     public internal(set) var isLearner = false
     package var catchUp: CatchUp
-    /// Set once the peer is no member any more: it is only still told so.
+    /// Set once the peer has been removed. The leader then replicates to it only so that it learns of its removal.
     package var departure: Departure?
-    /// The data directory that answers for the peer, from its first answer on; zero until then.
+    /// The incarnation from the peer's first response, or zero before that.
     package var incarnation: UInt64 = 0
-    /// What the peer announced last; zero until then.
+    /// The highest feature level that the peer last announced, or zero if it has not announced one.
     public internal(set) var featureLevelMax: UInt16 = 0
-    /// Ticks for which the peer has been answering and as good as level with this leader's log.
+    /// The number of consecutive ticks for which the peer has been responsive and nearly up to date.
     var steadyTicks = 0
 
-    /// In `probe`, the one message is under way.
+    /// Whether a probe is in flight. Used only in the `probe` state.
     package var probeOutstanding = false
-    /// Ticks without progress although an answer is owed.
+    /// Ticks spent waiting for a response without progress.
     var waitedTicks = 0
-    /// Highest commit index the peer was told.
+    /// The highest commit index sent to the peer.
     package var toldCommit: LogIndex = .zero
     /// Highest read round the peer confirmed.
     package var confirmedRound: UInt64 = 0
-    /// Highest round whose answer came with a promise as long as this leader's lease.
+    /// The highest round whose response promised not to vote for at least as long as the leader lease requires.
     package var promisedRound: UInt64 = 0
-    /// It said so last: no entries but the essential ones are sent.
+    /// Whether the peer last reported that it is rejecting entries. If so, only essential entries are sent.
     package var hasNoRoom = false
     public internal(set) var storageIsLow = false
-    /// Hand-overs to it that came to nothing in this term.
+    /// The number of failed leadership transfers to the peer in this term.
     var failedTransfers = 0
-    /// In `replicate`, these are the ends of what had been sent at the last heartbeat but one, and at the last.
+    /// In the `replicate` state, the last index that had been sent at the previous heartbeat and at the latest one.
     var sentBefore: LogIndex = .zero
     var sentLately: LogIndex = .zero
 
@@ -67,7 +67,7 @@ public struct Progress: Hashable, Sendable {
         inflight = InflightWindow(bytesMax: options.inflightBytesMax, messagesMax: options.inflightMessagesMax)
     }
 
-    /// Back to asking where the logs meet, from `next` on but never at or below `match`.
+    /// Returns to probing for the last matching index, starting at `next` or `match + 1`, whichever is higher.
     mutating func becomeProbe(next: LogIndex) {
         state = .probe
         sentBefore = .zero
@@ -97,7 +97,8 @@ public struct Progress: Hashable, Sendable {
         if newState == .snapshot { inflight.removeAll() }
     }
 
-    /// A heartbeat interval has passed: what was sent before it began should have arrived.
+    /// Records the last sent index at a heartbeat. Entries sent before the previous heartbeat should have arrived by
+    /// now.
     mutating func noteSent() {
         sentBefore = sentLately
         sentLately = state == .replicate ? next.previous : .zero
@@ -110,8 +111,8 @@ public struct Progress: Hashable, Sendable {
     }
 }
 
-/// Messages sent and not yet acknowledged, bounded in number and in bytes. A message larger than the whole window goes
-/// alone.
+/// The unacknowledged messages sent to one peer, limited by count and by bytes. A message larger than the window is
+/// sent only when the window is empty.
 public struct InflightWindow: Hashable, Sendable {
     private struct Item: Hashable, Sendable {
         var last: LogIndex
@@ -134,12 +135,12 @@ public struct InflightWindow: Hashable, Sendable {
     /// Bytes that may still be sent; meaningless while `isFull`.
     var roomBytes: Int { max(0, bytesMax - bytes) }
 
-    /// True when a message of at least `bytesNeeded` may not go now.
+    /// Returns true if a message of `bytesNeeded` bytes cannot be sent now.
     func isFull(for bytesNeeded: Int) -> Bool {
         isEmpty ? false : count >= messagesMax || bytes + bytesNeeded > bytesMax
     }
 
-    /// Entries read from the disk may pass the window by one message: their size is known only afterwards.
+    /// Entries loaded from disk may exceed the window by one message, because their size is known only after loading.
     var isWithinBounds: Bool { count <= messagesMax && bytes - (items.last?.bytes ?? 0) <= bytesMax }
 
     mutating func add(last: LogIndex, bytes: Int) {
@@ -147,7 +148,7 @@ public struct InflightWindow: Hashable, Sendable {
         self.bytes += bytes
     }
 
-    /// Forgets the messages that end at or before `through`; returns whether there were any.
+    /// Removes the messages that end at or before `through`, and returns whether there were any.
     @discardableResult
     package mutating func free(through: LogIndex) -> Bool {
         let before = head

@@ -1,10 +1,10 @@
-/// The model checker lets time pass as events instead of ticks. A running node must never call these functions; they stand
-/// here so that no other module can write to the state of a core.
+/// Timer controls for the model checker, which treats timeouts as events instead of counting ticks. A running node must
+/// never call them. They are defined here so that no other module needs write access to the core's state.
 ///
-/// Between two events of an exploration no time passes; every clock stands at "just now" or at "a whole election timeout
-/// ago". An event may say that one of them ran out (`age…`), and the next `tick` then does what the real one would.
+/// No time passes between two events of an exploration: each timer reads either zero or a full election timeout. An
+/// event can expire one timer (`age…`), and the next `tick` then handles the timeout as it would in production.
 extension RaftCore {
-    /// No time has passed since the last event; chance begins anew, and always draws the longest wait.
+    /// Resets the timers and the random generator to canonical values, with the longest election timeout.
     package mutating func forgetElapsedTime() {
         electionElapsedTicks =
             leader != nil && role != .leader && electionElapsedTicks >= options.electionTimeoutTicks
@@ -13,17 +13,17 @@ extension RaftCore {
         heartbeatElapsedTicks = 0
         quorumElapsedTicks = 0
         nowTicks = 0
-        for place in pendingWrites.indices { pendingWrites[place].issuedTicks = 0 }
-        for place in peers.indices {
-            peers[place].waitedTicks = 0
-            let isSilent = peers[place].silentTicks >= options.electionTimeoutTicks
-            peers[place].silentTicks = isSilent ? options.electionTimeoutTicks : 0
-            peers[place].steadyTicks = 0
-            peers[place].failedTransfers = 0
-            peers[place].sentBefore = .zero
-            peers[place].sentLately = .zero
-            peers[place].catchUp.startedTicks = 0
-            peers[place].departure?.deadlineTicks = UInt64(10 * options.electionTimeoutTicks)
+        for index in pendingWrites.indices { pendingWrites[index].issuedTicks = 0 }
+        for index in peers.indices {
+            peers[index].waitedTicks = 0
+            let isSilent = peers[index].silentTicks >= options.electionTimeoutTicks
+            peers[index].silentTicks = isSilent ? options.electionTimeoutTicks : 0
+            peers[index].steadyTicks = 0
+            peers[index].failedTransfers = 0
+            peers[index].sentBefore = .zero
+            peers[index].sentLately = .zero
+            peers[index].catchUp.startedTicks = 0
+            peers[index].departure?.deadlineTicks = UInt64(10 * options.electionTimeoutTicks)
         }
         transfer?.deadlineTicks = UInt64(options.electionTimeoutTicks)
         nextHandoverTicks = 0
@@ -36,37 +36,37 @@ extension RaftCore {
         ignoredMessages = 0
     }
 
-    /// The leader has been quiet for the shortest election timeout, but this node's own wait is longer.
+    /// Simulates leader silence for the minimum election timeout, without expiring this node's own longer timeout.
     package mutating func ageLeaderContact() { electionElapsedTicks = options.electionTimeoutTicks }
 
-    /// The next tick ends this node's wait for a leader or for votes.
+    /// Makes the election timer expire on the next tick.
     package mutating func ageElectionTimer() { electionElapsedTicks = electionDeadlineTicks - 1 }
 
     /// The next tick sends heartbeats.
     package mutating func ageHeartbeatTimer() { heartbeatElapsedTicks = options.heartbeatTicks - 1 }
 
-    /// The next tick probes again those that have not answered.
+    /// Makes the next tick resend unanswered probes.
     package mutating func ageProbes() {
-        for place in peers.indices where peers[place].probeOutstanding {
-            peers[place].waitedTicks = options.heartbeatTicks - 1
+        for index in peers.indices where peers[index].probeOutstanding {
+            peers[index].waitedTicks = options.heartbeatTicks - 1
         }
     }
 
-    /// The next tick asks which voters answered in the last election timeout.
+    /// Makes the next tick run the CheckQuorum test.
     package mutating func ageQuorumTimer() { quorumElapsedTicks = options.electionTimeoutTicks - 1 }
 
-    /// The next tick gives up on everything sent and not answered.
+    /// Makes all unacknowledged appends time out on the next tick.
     package mutating func ageUnansweredAppends() {
-        for place in peers.indices {
-            peers[place].waitedTicks = options.electionTimeoutTicks - 1
-            if !peers[place].recentActive { peers[place].silentTicks = options.electionTimeoutTicks - 1 }
+        for index in peers.indices {
+            peers[index].waitedTicks = options.electionTimeoutTicks - 1
+            if !peers[index].recentActive { peers[index].silentTicks = options.electionTimeoutTicks - 1 }
         }
     }
 
-    /// The next tick ends the transfer of leadership that is under way.
+    /// Makes the current leadership transfer time out on the next tick.
     package mutating func ageTransfer() { transfer?.deadlineTicks = nowTicks + 1 }
 
-    /// Names the read requests of this process, so that no two of an exploration are the same and chance has no part.
-    /// - Parameter start: which start of the process this is, below 2¹⁶.
+    /// Makes read request contexts deterministic and unique within an exploration.
+    /// - Parameter start: the number of this start of the process. Must be below 2¹⁶.
     package mutating func nameReads(start: UInt64) { reads.nextContext = nodeID.rawValue << 32 | start << 16 }
 }

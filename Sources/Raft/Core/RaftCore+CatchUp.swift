@@ -1,15 +1,16 @@
-// What a leader does by itself with its configuration while time passes: it measures how far learners are behind,
-// makes voters of those who wait for it, and fills in what it learned of the members.
+// Automatic configuration changes by the leader: tracking how far learners lag, promoting joining learners, and
+// recording the members' incarnations and feature level.
 //
-// This code must never make a voter of a node that is far behind (catalogue bug 36) or silent, or hurry: everything
-// here may wait for the next tick.
+// A node that is far behind (catalogue bug 36) or unresponsive must never be promoted. None of this is urgent, so it
+// runs on ticks.
 
-/// Rounds of catching up (thesis §4.2.1). A round ends when the peer has what the log held at its start; a peer that
-/// needs no longer than an election timeout for it would, as a voter, not hold up a commit for longer than that.
+/// Tracks a learner's catch-up rounds (thesis §4.2.1). A round ends when the peer has every entry that the log had when
+/// the round started. A peer that finishes a round within an election timeout would not delay commits for longer than
+/// that as a voter.
 package struct CatchUp: Hashable, Sendable {
     package var target: LogIndex
     var startedTicks: UInt64
-    /// The last round was short enough, and so is, as yet, the one under way.
+    /// Whether the last round finished within an election timeout and the current round has not exceeded one.
     package private(set) var isCaughtUp = false
 
     init(target: LogIndex, startedTicks: UInt64) {
@@ -20,7 +21,7 @@ package struct CatchUp: Hashable, Sendable {
     mutating func observe(match: LogIndex, lastIndex: LogIndex, nowTicks: UInt64, timeoutTicks: Int, isSilent: Bool) {
         let isShort = nowTicks - startedTicks <= UInt64(timeoutTicks) && !isSilent
         if !isShort { isCaughtUp = false }
-        // A target of zero says nothing: an empty log is matched by a node that was never heard.
+        // A match of zero proves nothing, because a node that has never responded also matches an empty log.
         guard match >= target, match > .zero else { return }
         isCaughtUp = isShort
         target = lastIndex
@@ -29,30 +30,29 @@ package struct CatchUp: Hashable, Sendable {
 }
 
 extension RaftCore {
-    /// A silent peer is not to be counted on. A peer that never answered is as silent as one that stopped: a new leader
-    /// that took everyone for present entered joint configurations that could never be left (bug 28, in the first
-    /// moments of a term).
-    func isSilent(peerAt place: Int) -> Bool {
-        !peers[place].hasAnswered || peers[place].silentTicks >= options.electionTimeoutTicks
+    /// Returns true if the peer has not responded for an election timeout, or never has. A new leader that assumed that
+    /// all peers were alive could enter a joint configuration that it can never leave (bug 28, at the start of a term).
+    func isSilent(peerAt peerIndex: Int) -> Bool {
+        !peers[peerIndex].hasAnswered || peers[peerIndex].silentTicks >= options.electionTimeoutTicks
     }
 
-    mutating func tickCatchUp(at place: Int) {
-        peers[place].catchUp.observe(
-            match: peers[place].match, lastIndex: log.lastIndex, nowTicks: nowTicks,
-            timeoutTicks: options.electionTimeoutTicks, isSilent: isSilent(peerAt: place))
+    mutating func tickCatchUp(at peerIndex: Int) {
+        peers[peerIndex].catchUp.observe(
+            match: peers[peerIndex].match, lastIndex: log.lastIndex, nowTicks: nowTicks,
+            timeoutTicks: options.electionTimeoutTicks, isSilent: isSilent(peerAt: peerIndex))
     }
 
-    /// The leader's own changes, at most one per tick; promotions go before refinements.
+    /// Makes at most one automatic configuration change per tick. Promotions take precedence over metadata updates.
     mutating func tickConfiguration() {
         guard isChangeAllowed else { return }
         if !promoteJoiners() { refineConfiguration() }
     }
 
-    /// Everyone who waits to be a voter and has caught up, in one change.
+    /// Promotes all joining learners that have caught up in a single change. Returns true if it appended one.
     private mutating func promoteJoiners() -> Bool {
         var ready: [NodeID] = []
-        for place in peers.indices where peers[place].isLearner && peers[place].catchUp.isCaughtUp {
-            if configuration.member(peers[place].peer)?.isJoining == true { ready.append(peers[place].peer) }
+        for peerIndex in peers.indices where peers[peerIndex].isLearner && peers[peerIndex].catchUp.isCaughtUp {
+            if configuration.member(peers[peerIndex].peer)?.isJoining == true { ready.append(peers[peerIndex].peer) }
         }
         guard !ready.isEmpty else { return false }
         do {
@@ -61,13 +61,14 @@ extension RaftCore {
             appendConfiguration(next, proposal: .none)
             return true
         } catch {
-            // Only the limits could refuse it, and those were checked when the learner was added.
+            // Only the limits could reject this change, and they were checked when the learner was added.
             return false
         }
     }
 
-    /// `next` with the directories that this leader has heard from. Whoever becomes a voter is bound to its directory by
-    /// the very entry that lets it vote: a directory lost between the two would take the votes given on it along.
+    /// Returns `next` with the incarnations that this leader has seen filled in. The entry that makes a node a voter
+    /// must also record its incarnation. Otherwise the node could vote, lose its data directory and vote again
+    /// undetected.
     func bindingDirectories(of next: Configuration) -> Configuration {
         var incarnations: [(id: NodeID, incarnation: UInt64)] = []
         for member in next.members where member.incarnation == 0 {
@@ -79,18 +80,20 @@ extension RaftCore {
         return next.refining(incarnations: incarnations, featureLevel: next.featureLevel)
     }
 
-    /// What everyone who speaks can follow; zero while someone is silent, who may come back with another build.
+    /// The highest feature level that all members support. Zero while any member is unresponsive, because it may
+    /// restart with a different build.
     private var commonFeatureLevel: UInt16 {
         var level = options.featureLevelMax
         for member in configuration.members where member.id != nodeID {
-            guard let place = placeOfPeer(member.id), !isSilent(peerAt: place) else { return 0 }
-            level = min(level, peers[place].featureLevelMax)
+            guard let peerIndex = placeOfPeer(member.id), !isSilent(peerAt: peerIndex) else { return 0 }
+            level = min(level, peers[peerIndex].featureLevelMax)
         }
         return level
     }
 
     private mutating func refineConfiguration() {
-        // The incarnation was drawn at random for this directory, which belongs to no other cluster.
+        // The incarnation is a good seed: it is random and unique to this data directory, which belongs to only one
+        // cluster.
         let next = bindingDirectories(of: configuration).refining(incarnations: [], featureLevel: commonFeatureLevel)
             .identified(seed: options.incarnation)
         if next != configuration { appendConfiguration(next, proposal: .none) }

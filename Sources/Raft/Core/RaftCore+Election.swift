@@ -1,7 +1,7 @@
-/// Elections: PreVote (thesis §9.6), votes, stickiness (§4.2.3), check-quorum (§6.2), changes of role.
+/// Elections: PreVote (thesis §9.6), voting, leader stickiness (§4.2.3), CheckQuorum (§6.2) and role changes.
 ///
-/// This code owns role, leader, vote and the election timers. It must never let a vote or a term leave before it is
-/// durable, or let anyone but a voter stand.
+/// This extension manages the role, the known leader, the vote and the election timers. A vote or term is never sent
+/// before it is durable, and only voters may campaign.
 extension RaftCore {
     // MARK: Time
 
@@ -13,15 +13,15 @@ extension RaftCore {
         }
         let isDue = electionElapsedTicks >= electionDeadlineTicks
         if isSoleVoter {
-            // Nobody to ask; and nobody to wait for, but a leader that was removed and is about to hand over.
+            // A sole voter needs no votes. It waits only if a removed leader is about to transfer leadership to it.
             if role == .follower && (leader == nil || isDue) { campaign(isTransfer: false) }
         } else if isDue && !keepsPromise {
             if options.preVote { preCampaign() } else { campaign(isTransfer: false) }
         }
     }
 
-    /// Who does not stand must all the same not wait for a silent leader for ever, with its clients' reads and
-    /// proposals.
+    /// Clears an unresponsive leader after the election timeout on a node that cannot campaign. Otherwise its reads and
+    /// proposals would wait indefinitely.
     private mutating func forgetSilentLeader() {
         guard leader != nil, electionElapsedTicks >= electionDeadlineTicks else { return }
         leader = nil
@@ -31,7 +31,7 @@ extension RaftCore {
     mutating func tickLeader() {
         heartbeatElapsedTicks += 1
         quorumElapsedTicks += 1
-        for place in peers.indices { tickPeer(at: place) }
+        for peerIndex in peers.indices { tickPeer(at: peerIndex) }
         if quorumElapsedTicks >= options.electionTimeoutTicks {
             quorumElapsedTicks = 0
             if !hasActiveQuorum() && options.checkQuorum {
@@ -50,7 +50,7 @@ extension RaftCore {
         tickConfiguration()
         if heartbeatElapsedTicks >= options.heartbeatTicks {
             if options.leaseReads || hasDepartingPeers { reads.round += 1 }
-            for place in peers.indices { peers[place].noteSent() }
+            for peerIndex in peers.indices { peers[peerIndex].noteSent() }
             broadcastHeartbeat()
         }
     }
@@ -59,7 +59,7 @@ extension RaftCore {
         let active = configuration.hasQuorum { node in
             node == nodeID || peers.contains { $0.peer == node && $0.recentActive }
         }
-        for place in peers.indices { peers[place].recentActive = false }
+        for peerIndex in peers.indices { peers[peerIndex].recentActive = false }
         return active
     }
 
@@ -67,8 +67,8 @@ extension RaftCore {
 
     // MARK: Roles
 
-    /// Follower of `leader` (nil: not known yet) in `term`, which may be the present one. Never touches the log
-    /// (catalogue bug 20) nor, within a term, the vote (bug 2).
+    /// Becomes a follower of `leader` (nil if unknown) in `term`, which may be the current term. It never changes the
+    /// log (catalogue bug 20), and never changes the vote within a term (bug 2).
     mutating func becomeFollower(term newTerm: Term, leader newLeader: NodeID?) {
         Invariant.require(.termNeverDecreases, newTerm >= term, "term \(term) to \(newTerm)")
         let termChanged = newTerm > term
@@ -98,7 +98,7 @@ extension RaftCore {
         if leaderChanged { leaderOfReadsChanged() }
     }
 
-    /// Asks whether an election could be won, without disturbing anyone: no term changes.
+    /// Starts a PreVote round, which tests whether an election could be won without changing any node's term.
     private mutating func preCampaign() {
         requireMayCampaign()
         role = .preCandidate
@@ -110,8 +110,9 @@ extension RaftCore {
         }
     }
 
-    /// Stands in a new term. The own vote counts, and the requests leave, once term and vote are durable.
-    /// - Parameter isTransfer: the leader of this term asked for it.
+    /// Starts an election in a new term. The node counts its own vote and sends its requests only after the term and
+    /// vote are durable.
+    /// - Parameter isTransfer: whether the current leader requested the election.
     mutating func campaign(isTransfer: Bool) {
         requireMayCampaign()
         isFresh = false
@@ -130,7 +131,7 @@ extension RaftCore {
     private func requireMayCampaign() {
         Invariant.require(
             .onlyVotersCampaign, standing.isEligible,
-            "\(nodeID) may not stand among \(configuration.memberIDs)")
+            "\(nodeID) is not eligible to campaign among \(configuration.memberIDs)")
     }
 
     private mutating func startBallot() {
@@ -147,7 +148,7 @@ extension RaftCore {
         Invariant.require(
             .acknowledgedIsDurable,
             role == .candidate && hardStateSequence <= durableSequence && hardState.vote == nodeID,
-            "won \(term) as \(role) before the own vote was durable")
+            "won \(term) as \(role) before its own vote was durable")
         role = .leader
         leader = nodeID
         leaderTerm = term
@@ -162,7 +163,7 @@ extension RaftCore {
         lease.isForfeit = false
         lastIndexBefore = log.lastIndex
         lastIndexLately = log.lastIndex
-        // Nothing of earlier terms is committed by counting, and no read is served, until this entry is (§6.4).
+        // Until this no-op is committed, the leader cannot commit entries of earlier terms or serve reads (§6.4).
         appendAsLeader(kind: .noop, proposal: .none, payload: [])
     }
 
@@ -193,25 +194,28 @@ extension RaftCore {
 
     // MARK: Votes
 
-    /// Learners do vote: the candidate may know better what they are. A node without any configuration does not. Nobody
-    /// becomes a voter before it has one, so a candidate that counts on it knew the directory that was here before:
-    ///  1. n2 and n4 of five lose their directories and come back knowing nobody, under new incarnations.
-    ///  2. n5 lagged; its log ends before the entry that names the old ones, so it listens to the new.
-    ///  3. With their two votes and its own n5 would lead without what n1, n3 and the lost disks had committed.
+    /// Returns whether this node may vote. Learners vote, because the candidate may have a newer configuration in which
+    /// they are voters. A node without a configuration does not vote. A node always has a configuration before it
+    /// becomes a voter, so the candidate must be counting on a previous data directory:
+    ///  1. n2 and n4 of five lose their directories and restart with no configuration and new incarnations.
+    ///  2. n5 lags. Its log ends before the entry that records the old incarnations, so it accepts the new ones.
+    ///  3. With their two votes and its own, n5 would lead without the entries that n1, n3 and the lost disks
+    ///  committed.
     ///
-    /// Nor does an empty directory with the founding list help anyone but another founder: who has entries already counts on
-    /// the directory that was here before.
+    /// Likewise, an empty node started with the initial member list votes only for candidates with an empty log. A
+    /// candidate that has entries is counting on a previous data directory.
     private func mayVote(for request: VoteRequest) -> Bool {
         guard !standing.isRemoved, !standing.isDisplaced, !configuration.isNone else { return false }
         return !isFresh || log.lastIndex > .zero || request.last.index == .zero
     }
 
-    /// A vote may go only to a log that cannot lack what is committed (paper §5.4.1).
+    /// The election restriction (paper §5.4.1): a candidate's log must be at least as up to date as the voter's.
     private func isUpToDate(_ last: LogPosition) -> Bool {
         last.isAtLeastAsUpToDate(as: log.last)
     }
 
-    /// Paper figure 2, RequestVote. Granting twice to the same candidate is right: its reply was lost (bug 8).
+    /// Handles RequestVote (paper figure 2). The same candidate may be granted the vote again, because the first reply
+    /// may have been lost (bug 8).
     mutating func receiveVoteRequest(_ message: Message, _ request: VoteRequest) {
         let free =
             hardState.vote == message.from
@@ -259,12 +263,13 @@ extension RaftCore {
         return outcome == .won && !isWonByKnownDirectories ? .pending : outcome
     }
 
-    /// Whether the grants make a leader although some may come from directories that took the place of lost ones. Only a
-    /// directory that this log names is known to be the one that voted and acknowledged before; others count when
-    /// everybody is there, as at the founding of a cluster:
-    ///  1. n2 of three is cut off before it hears which directories n1 and n3 have. Those two go on committing.
-    ///  2. n3's directory is lost; it comes back empty under the founding list, and n1 fails.
-    ///  3. n2 returns. With the vote of the new n3 alone it would lead without what n1 and the lost disk had committed.
+    /// Whether the election is won even if some votes came from data directories that replaced lost ones. Only an
+    /// incarnation recorded in this log is known to remember its earlier votes and acknowledgements. Other votes count
+    /// only if all voters have granted, as at bootstrap:
+    ///  1. n2 of three is partitioned before it learns the incarnations of n1 and n3, which continue to commit.
+    ///  2. n3 loses its directory and restarts empty with the initial member list. n1 fails.
+    ///  3. n2 returns. With only the new n3's vote, it would lead without the entries that n1 and the lost disk
+    ///  committed.
     private var isWonByKnownDirectories: Bool {
         guard options.foundsUnanimously else { return true }
         let isKnown =

@@ -1,19 +1,21 @@
-/// The follower's side of replication: taking entries in, acknowledging what is durable, following the commit index.
+/// The follower's side of replication: accepting entries, acknowledging durable ones and advancing the commit index.
 ///
-/// This code owns `verified` and `acknowledged`. It must never cut the log without a real conflict (catalogue bug 11)
-/// or at or below the commit index (invariant 7), or acknowledge what is not on its disk (invariant 9).
+/// This extension maintains `verified` and `acknowledged`. It must never truncate the log without a real conflict
+/// (catalogue bug 11) or at or below the commit index (invariant 7), and never acknowledge entries that are not durable
+/// (invariant 9).
 extension RaftCore {
     mutating func receiveHeartbeat(_ message: Message, _ heartbeat: Heartbeat) {
         guard acceptsLeader(message.from) else { return }
         if heartbeat.commit <= log.lastIndex {
-            // The leader names only what this node itself acknowledged in this term.
+            // The leader caps this commit index at what this node has acknowledged in this term.
             verified = max(verified, heartbeat.commit)
             raiseCommit(to: heartbeat.commit)
         } else if log.lastIndex > .zero {
             contradict(.acknowledgedIsMissing(heartbeat.commit), shownBy: message.from)
             return
         } else {
-            // Meant for the directory that was here before this empty one, whose answers the leader does not count.
+            // The heartbeat was meant for this node's previous data directory. The leader ignores replies from the new
+            // one.
             ignoredMessages += 1
         }
         let reply = HeartbeatReply(
@@ -21,14 +23,15 @@ extension RaftCore {
             hasNoRoom: refusedForSpace || (storageIsLow && graceEntries == 0), storageIsLow: storageIsLow,
             promiseNanoseconds: promisedNanoseconds)
         send(to: message.from, .heartbeatReply(reply))
-        // Sent a heartbeat ago and not here: lost. Without a later append nothing else would show it for a long time.
+        // Entries sent a heartbeat interval ago have not arrived, so they were lost. Report it now, because without a
+        // later append the leader would not notice for a long time.
         if heartbeat.sent > verified && !refusedForSpace { sendConflict(rejected: verified.next) }
     }
 
     mutating func receiveAppend(_ message: Message, _ request: AppendRequest) {
         guard acceptsLeader(message.from) else { return }
         let commitBefore = commit
-        // What is committed here equals the leader's log; the rest of the message is joined to it.
+        // Committed entries already match the leader's log, so skip that part of the message.
         let skipped = request.previous.index < commit ? commit.distance(from: request.previous.index) : 0
         let end = request.entries.last?.position ?? request.previous
         let previous =
@@ -44,7 +47,8 @@ extension RaftCore {
         }
         guard log.matches(previous) else {
             if !refusedForSpace || previous.index <= log.lastIndex { sendConflict(rejected: previous.index) }
-            // Otherwise the gap is our own doing, for lack of space: `askForRefusedEntries` speaks when there is some.
+            // Otherwise this node caused the gap by rejecting entries. `requestRejectedEntries` asks for them once it
+            // has capacity.
             return
         }
         if let finding = changeOfLeader(request.entries, from: skipped) {
@@ -57,14 +61,14 @@ extension RaftCore {
         }
         verified = max(verified, taken.through)
         raiseCommit(to: min(request.commit, taken.through))
-        // Answering when there was no room at all would only have the leader send it all again at once (bug 72).
+        // If no entry was accepted, a response would only make the leader resend them all immediately (bug 72).
         if taken.hadNoRoom { return }
-        // A mere commit notice needs no answer when everything in question was acknowledged before.
+        // A commit-only append needs no response if its position has already been acknowledged.
         acknowledge(through: taken.through, mayStaySilent: request.entries.isEmpty && commit > commitBefore)
     }
 
-    /// What a correct leader never does: contradict what it has itself sent this term, or have two entries for one place
-    /// and term.
+    /// Detects two things that a correct leader never does: changing an entry it has already sent in this term, and
+    /// having two different entries with the same index and term.
     private func changeOfLeader(_ entries: [Entry], from start: Int) -> Contradiction.Finding? {
         for entry in entries[start...] {
             guard entry.index <= log.lastIndex, let own = log.term(at: entry.index) else { return nil }
@@ -80,51 +84,51 @@ extension RaftCore {
     }
 
     private struct TakenIn {
-        /// Last index of the message that now equals the leader's log.
+        /// The last index in the message that now matches the leader's log.
         var through: LogIndex
         var hadNoRoom = false
     }
 
-    /// Appends what is new of `entries[start...]`, which follow `previous` and contradict nothing that must stand; nil when
-    /// one of them cannot be read.
+    /// Appends the new entries in `entries[start...]`, which follow `previous` and must not conflict with verified
+    /// entries. Returns nil if a configuration entry cannot be decoded.
     private mutating func takeIn(
         _ entries: [Entry], from start: Int, after previous: LogPosition, leaderCommit: LogIndex
     ) -> TakenIn? {
-        var place = start
-        while place < entries.count && log.matches(entries[place].position) { place += 1 }
-        guard place < entries.count else {
+        var offset = start
+        while offset < entries.count && log.matches(entries[offset].position) { offset += 1 }
+        guard offset < entries.count else {
             let end = entries.last?.index ?? previous.index
             return TakenIn(through: end)
         }
-        let first = entries[place].index
-        let end = endOfAcceptance(entries, from: place, leaderCommit: leaderCommit)
-        guard end > place else { return TakenIn(through: first.previous, hadNoRoom: true) }
-        guard RaftCore.configurationsAreReadable(entries[place..<end]) else { return nil }
+        let first = entries[offset].index
+        let end = endOfAcceptance(entries, from: offset, leaderCommit: leaderCommit)
+        guard end > offset else { return TakenIn(through: first.previous, hadNoRoom: true) }
+        guard RaftCore.configurationsAreReadable(entries[offset..<end]) else { return nil }
         if first <= log.lastIndex { truncateLog(from: first) }
-        for entry in entries[place..<end] { appendToLog(entry) }
+        for entry in entries[offset..<end] { appendToLog(entry) }
         return TakenIn(through: entries[end - 1].index)
     }
 
-    /// How many entries may be taken while apply is behind: only what is committed counts, because only that is sure
-    /// to be applied and make room again; what is uncommitted is bounded by the leader. Essential entries are taken
-    /// without room: otherwise full disks, or a slow apply, would keep a new leader from leading.
+    /// Returns the end offset of the entries that can be accepted under backpressure. Only committed, unapplied bytes
+    /// count against the limit, because only they are certain to be applied and freed; the leader bounds uncommitted
+    /// entries. Essential entries are always accepted. Otherwise full disks or a slow apply would block a new leader.
     private mutating func endOfAcceptance(_ entries: [Entry], from start: Int, leaderCommit: LogIndex) -> Int {
-        var room = storageIsLow ? 0 : options.unappliedBytesMax - log.bytes(after: applied, through: commit)
+        var capacity = storageIsLow ? 0 : options.unappliedBytesMax - log.bytes(after: applied, through: commit)
         var end = start
-        if room <= 0 {
+        if capacity <= 0 {
             while end < entries.count, isEssential(entries[end], commit: leaderCommit) || spendGrace(on: entries[end]) {
                 end += 1
             }
         }
-        while end < entries.count && room > 0 {
-            room -= entries[end].costBytes
+        while end < entries.count && capacity > 0 {
+            capacity -= entries[end].costBytes
             end += 1
         }
         refusedForSpace = end < entries.count
         return end
     }
 
-    /// This holds what a cluster writes by itself, such as the readings of its clocks.
+    /// The maximum size of a grace entry. It fits the entries that the cluster writes itself, such as clock readings.
     private static let graceEntryBytesMax = 512
 
     private mutating func spendGrace(on entry: Entry) -> Bool {
@@ -133,14 +137,15 @@ extension RaftCore {
         return true
     }
 
-    /// What a leader of this term must get committed before it can do anything, reads and changes of membership
-    /// included: its first entry, configurations, and what stands before them uncommitted from earlier terms. Bounded by
-    /// what leaders leave uncommitted; the commands of this term, and what others have committed, wait for room.
+    /// Returns true for entries that a new leader must commit before it can serve reads or change membership: its
+    /// no-op, configurations, and uncommitted entries of earlier terms. The limit on uncommitted bytes bounds them.
+    /// Commands of the current term and entries that are already committed wait until the follower has capacity.
     func isEssential(_ entry: Entry, commit leaderCommit: LogIndex) -> Bool {
         entry.index > leaderCommit && (entry.kind != .command || entry.term < term)
     }
 
-    /// Apply has caught up: tells the leader where to go on, rather than wait for its time-out.
+    /// Asks the leader to resume sending once this follower has capacity again, instead of waiting for the leader's
+    /// timeout.
     mutating func askForRefusedEntries() {
         guard refusedForSpace, !storageIsLow, role == .follower, leader != nil,
             log.bytes(after: applied, through: commit) <= options.unappliedBytesMax / 2
@@ -149,26 +154,27 @@ extension RaftCore {
         sendConflict(rejected: log.lastIndex.next)
     }
 
-    /// Says that nothing equal to the leader's stands at `rejected`, and where this log's term there begins.
+    /// Reports that this log does not match the leader's at `rejected`, with the first index of the conflicting term as
+    /// a hint.
     private mutating func sendConflict(rejected: LogIndex) {
         guard let leader else { return }
-        let place = min(rejected, log.lastIndex)
+        let hintIndex = min(rejected, log.lastIndex)
         let hint = LogPosition(
-            index: log.firstIndex(ofTermAt: place), term: log.term(at: place) ?? log.base.term)
+            index: log.firstIndex(ofTermAt: hintIndex), term: log.term(at: hintIndex) ?? log.base.term)
         send(
             to: leader,
             .appendReply(
                 AppendReply(result: .conflict(rejected: rejected, hint: hint, lastIndex: log.lastIndex))))
     }
 
-    /// Answers now if everything up to `through` is durable; otherwise `acknowledgeDurable` will.
+    /// Acknowledges now if the log is durable up to `through`. Otherwise `acknowledgeDurable` does so later.
     private mutating func acknowledge(through: LogIndex, mayStaySilent: Bool) {
         guard durableIndex >= through else { return }
         if mayStaySilent && acknowledged >= through { return }
         sendMatched()
     }
 
-    /// Called when a write completed: one answer for all appends it covers.
+    /// Sends one acknowledgement for all appends covered by a completed write.
     mutating func acknowledgeDurable() {
         guard leader != nil, min(verified, durableIndex) > acknowledged else { return }
         sendMatched()

@@ -1,28 +1,30 @@
-// Leases (thesis §6.4.1): a leader whose round of heartbeats was answered by a quorum reads without asking, for as
-// long as every one of them has promised to help nobody else into office.
+// Leader leases (thesis §6.4.1). A follower that responds to a heartbeat promises not to vote for another node for one
+// election timeout. While a quorum's promises last, the leader serves reads without a confirmation round.
 //
-// Both sides measure in monotonic time, never in ticks, which may come late and then in a bunch (catalogue bug 48):
-// the leader from the moment it *sent* the round, its followers from the later moment they handled it. The leader's
-// span is the shorter one, by the drift that clocks are allowed.
-// This code owns the clock, the promise, the rounds. The safety of the log must never depend on them.
+// Both sides use monotonic time instead of ticks, which can arrive late and in bursts (catalogue bug 48). The leader
+// measures from when it *sent* the round, and followers from the later time at which they handled it. The leader also
+// shortens its lease by the allowed clock drift. The safety of the log must never depend on leases.
 
+/// A heartbeat round and the time at which the leader sent it.
 struct LeaseRound: Hashable, Sendable {
     var round: UInt64
     var sentNanoseconds: UInt64
 }
 
+/// The leader lease state of one node: its promise as a follower and its lease as a leader.
 package struct LeaseState: Hashable, Sendable {
     static let roundsMax = 64
 
     var nowNanoseconds: UInt64 = 0
-    /// Until then this node votes for nobody but by the leader's own wish. It outlives the term and the leader in which
-    /// it was made: see `keepsPromise`.
+    /// Until this time, the node votes only in elections that the leader requested. The promise survives changes of
+    /// term and leader; see `hasActivePromise`.
     var promisedUntilNanoseconds: UInt64 = 0
-    /// Leader: when the newest round that a quorum answered was sent.
+    /// Leader only: the send time of the newest round that a quorum has acknowledged.
     var startNanoseconds: UInt64?
-    /// Rounds not answered by a quorum yet, ascending.
+    /// Rounds that a quorum has not acknowledged yet, in ascending order.
     var rounds: [LeaseRound] = []
-    /// Leader: it told another node to stand in this term, and cannot know when that message arrives.
+    /// Leader only: whether it started a leadership transfer in this term. The TimeoutNow message may arrive at any
+    /// later time, so the lease cannot be used again in this term.
     package var isForfeit = false
     var checkNeeded = false
 }
@@ -33,15 +35,15 @@ extension RaftCore {
         promiseNanoseconds / 1000 * UInt64(1000 - options.clockDriftPerThousand)
     }
 
-    /// What an answer to a heartbeat promises.
+    /// The duration of the promise to include in a heartbeat response.
     var promisedNanoseconds: UInt64 { options.leaseReads && lease.nowNanoseconds > 0 ? promiseNanoseconds : 0 }
 
-    /// Nodes may be started with different timeouts, or some without leases: only an answer that promises what this
-    /// leader counts on extends its lease.
+    /// Returns true if a follower's promise is long enough to extend the leader lease. It may not be if the follower
+    /// was started with a shorter timeout or without leader leases.
     func isLongEnough(promiseNanoseconds promised: UInt64) -> Bool { promised >= promiseNanoseconds }
 
     mutating func clockRead(_ nanoseconds: UInt64) {
-        // The promise of the process before this one is forgotten, but not over.
+        // The previous process may have made a promise that is still running, so assume a full one at startup.
         if lease.nowNanoseconds == 0 { lease.promisedUntilNanoseconds = nanoseconds &+ promiseNanoseconds }
         lease.nowNanoseconds = max(lease.nowNanoseconds, nanoseconds)
     }
@@ -54,13 +56,12 @@ extension RaftCore {
             lease.promisedUntilNanoseconds, lease.nowNanoseconds &+ promiseNanoseconds)
     }
 
-    /// A leader heard, now or by the process before this one, may still be reading by its lease.
+    /// Whether a leader may still hold a lease based on a promise made by this process or the previous one.
     ///
-    /// Being in a later term, or knowing no leader, ends nothing:
-    ///  1. n1 leads t5 and holds a lease by the answer of n2.
-    ///  2. n3, alone in t6 after an election nobody heard of, answers something; n2 goes to t6 and has no leader.
-    ///  3. n3 asks n2 for its vote in t7. If n2 gave it, n3 could commit a write that n1's readers do not see.
-    /// Hence the promise is kept by the clock, whatever the term.
+    /// The promise expires only by the clock. A later term or an unknown leader does not end it:
+    ///  1. n1 leads t5 and holds a lease based on n2's response.
+    ///  2. n3 is alone in t6 after a failed election. It responds to a message, so n2 moves to t6 and has no leader.
+    ///  3. n3 requests n2's vote in t7. If n2 granted it, n3 could commit a write that n1's readers do not see.
     var keepsPromise: Bool {
         guard options.leaseReads else { return false }
         return nowTicks < UInt64(options.electionTimeoutTicks)
@@ -70,48 +71,49 @@ extension RaftCore {
     // MARK: Leader
 
     var leaseIsValid: Bool {
-        // A leader that is no voter any more needs nobody's leave to be replaced, and holds no lease.
+        // A leader that is no longer a voter can be replaced at any time, so it holds no lease.
         guard options.leaseReads, role == .leader, !lease.isForfeit, standing.isVoter, ownTermIsCommitted,
             let start = lease.startNanoseconds
         else { return false }
         return lease.nowNanoseconds < start &+ leaseNanoseconds
     }
 
-    /// Another configuration, or the end of leadership: who promised under the old one may not be a quorum of the new.
+    /// Drops the lease when leadership ends or the configuration changes. The nodes that promised under the old
+    /// configuration may not be a quorum of the new one.
     mutating func forgetLease() {
         lease.startNanoseconds = nil
         lease.rounds.removeAll(keepingCapacity: true)
     }
 
-    /// A round of heartbeats leaves now.
+    /// Records the send time of the heartbeat round that is starting.
     mutating func leaseRoundBegins() {
         guard options.leaseReads, lease.nowNanoseconds > 0 else { return }
         let now = lease.nowNanoseconds
         let length = leaseNanoseconds
         while let oldest = lease.rounds.first, oldest.sentNanoseconds &+ length <= now { lease.rounds.removeFirst() }
-        // When full, the new one is not counted rather than an old one: answers to those are nearer.
+        // If the list is full, skip the new round instead of dropping an old one, whose responses will arrive sooner.
         if lease.rounds.count < LeaseState.roundsMax {
             lease.rounds.append(LeaseRound(round: reads.round, sentNanoseconds: now))
         }
         lease.checkNeeded = true
     }
 
-    /// Extends the lease by the newest round that a quorum answered; once per step.
+    /// Extends the lease using the newest round that a quorum has acknowledged. Called once per step.
     mutating func confirmLease() {
         guard lease.checkNeeded else { return }
         lease.checkNeeded = false
-        var place = lease.rounds.count - 1
-        while place >= 0 && !isPromised(round: lease.rounds[place].round) { place -= 1 }
-        guard place >= 0 else { return }
-        let sent = lease.rounds[place].sentNanoseconds
+        var index = lease.rounds.count - 1
+        while index >= 0 && !isPromised(round: lease.rounds[index].round) { index -= 1 }
+        guard index >= 0 else { return }
+        let sent = lease.rounds[index].sentNanoseconds
         lease.startNanoseconds = max(lease.startNanoseconds ?? 0, sent)
-        lease.rounds.removeSubrange(0...place)
+        lease.rounds.removeSubrange(0...index)
     }
 
     private func isPromised(round: UInt64) -> Bool {
         configuration.hasQuorum { node in
             if node == nodeID { return true }
-            for place in peers.indices where peers[place].peer == node { return peers[place].promisedRound >= round }
+            for index in peers.indices where peers[index].peer == node { return peers[index].promisedRound >= round }
             return false
         }
     }
@@ -119,7 +121,8 @@ extension RaftCore {
     mutating func enqueueLeaseRead(_ read: ReadID) {
         if leaseIsValid && reads.count < options.readsMax {
             Invariant.require(
-                .leaseIsExclusive, leaderTerm == term && transfer == nil, "lease of \(leaderTerm) in \(term)")
+                .leaseIsExclusive, leaderTerm == term && transfer == nil,
+                "leader lease of \(leaderTerm) used in \(term)")
             reads.leased.append(read)
         } else {
             enqueueRead(read)

@@ -1,23 +1,24 @@
-/// Changes of membership on the way through the log (thesis §4.1, §4.3): who may ask, when, and what follows by itself.
+/// Membership changes through the log (thesis §4.1, §4.3): when a change is allowed and which steps follow
+/// automatically.
 ///
-/// This code owns the configuration history, as entries come and go. It must never append a configuration before an
-/// entry of the own term is committed (the 2015 barrier, catalogue bug 24) or before the one in force is (invariant 11,
-/// bug 26).
+/// This extension maintains the configuration history. The leader must not append a configuration until it has
+/// committed an entry of its own term (the 2015 erratum, catalogue bug 24) and the active configuration is committed
+/// (invariant 11, bug 26).
 extension RaftCore {
     // MARK: The log's configurations
 
-    /// The entry's configuration is in force from here on, committed or not (bug 25).
+    /// Adds the entry's configuration to the history. It takes effect whether or not it is committed (bug 25).
     mutating func enterConfiguration(_ entry: Entry) {
         do {
             let configuration = try Configuration.decode(entry.payload)
             history.append(LoggedConfiguration(index: entry.index, configuration: configuration))
         } catch {
-            // Proposals are decoded before they are appended and messages before they are taken in.
+            // This cannot fail: proposals and messages are validated before their entries are appended.
             Invariant.broken(.configurationIsSound, "entry \(entry.position): \(error)")
         }
     }
 
-    /// True when every configuration among `entries` can be read; a message with one that cannot is not taken in.
+    /// Returns true if every configuration in `entries` can be decoded. Otherwise the message must be dropped.
     static func configurationsAreReadable(_ entries: ArraySlice<Entry>) -> Bool {
         for entry in entries where entry.kind == .configuration {
             do { _ = try Configuration.decode(entry.payload) } catch { return false }
@@ -25,7 +26,7 @@ extension RaftCore {
         return true
     }
 
-    /// Takes the newest configuration of the history into force, wherever it came from.
+    /// Activates the newest configuration in the history after an append, truncation or snapshot.
     mutating func configurationChanged() {
         configuration = history.newest.configuration
         configurationIsNews = true
@@ -38,7 +39,7 @@ extension RaftCore {
         }
     }
 
-    /// What the configurations say about this node; kept, because it is asked at every tick and step.
+    /// Recomputes `ownStatus` from the configurations. It is cached because every tick and step reads it.
     mutating func refreshStanding() {
         standing.isVoter = configuration.isVoter(nodeID)
         standing.mayLead = standing.isVoter || history.isVoterSinceCommitted(nodeID)
@@ -48,8 +49,8 @@ extension RaftCore {
         standing.isDisplaced = bound != 0 && bound != options.incarnation
     }
 
-    /// This node was removed while it was away, and missed the entry that says so: who has that entry committed told it.
-    /// It never stands again, so the cluster is spared its requests, and the process can end.
+    /// Handles a peer's report that this node has been removed. The node missed the entry while it was disconnected. It
+    /// stops campaigning for good, so it no longer disturbs the cluster and the process can exit.
     mutating func learnOfRemoval() {
         guard role == .preCandidate || role == .candidate, !standing.wasTold else { return }
         standing.wasTold = true
@@ -57,32 +58,33 @@ extension RaftCore {
         becomeFollower(term: term, leader: nil)
     }
 
-    /// May stand for election: a voter of the configuration in force, or of an earlier one as long as that is not known
-    /// to be replaced (bug 35); with a disk that works, and with the directory that the configuration names (bug 9).
+    /// Whether this node may campaign. It must be a voter in the active configuration, or in an earlier one whose
+    /// replacement is not known to be committed (bug 35). Its disk must be responsive, and its incarnation must match
+    /// the configuration (bug 9).
     ///
-    /// Why a node that its own newest configuration no longer has must be able to stand (thesis §4.2.2):
-    ///  1. n1 leads joint {2}/{1}, which is committed, and appends {2}: on its own disk only. It fails and comes back.
-    ///  2. n2 has the joint configuration in force and needs n1's vote, but n1's log is longer: n1 refuses.
-    ///  3. So nobody leads unless n1 stands: n2 votes for it, n1 commits {2} without counting itself, and hands over.
+    /// A node that is not in its own newest configuration must still be able to campaign (thesis §4.2.2):
+    ///  1. n1 leads the committed joint configuration {2}/{1}, appends {2} to its own disk only, and restarts.
+    ///  2. n2 is in the joint configuration and needs n1's vote, but n1 refuses because its log is longer.
+    ///  3. Only n1 can win. n2 votes for it, and n1 commits {2} without counting itself and transfers leadership.
     package var isPromotable: Bool { standing.isEligible && !diskHangs }
 
     // MARK: Changes
 
-    /// Whether a leader may append a configuration now: only when the one in force is committed, and an entry of its
-    /// own term as well (bug 24). Without the latter, with voters C₀ = {1,2,3,4}:
-    ///  1. n1 leads t1, appends C₁ and reaches only itself.
-    ///  2. n2 wins t2 with 3 and 4 and, not knowing C₁, appends C₂ after C₀. Now two successors of C₀ are about, and
-    ///     nothing says that a quorum of C₁ meets one of C₂.
-    ///  3. n1 comes back, wins t3 by C₁ and commits by C₁, while by C₂ others commit something else.
-    /// With it, n2 first commits an entry of t2 at a majority of C₀; n1, whose log ends in t1, then wins no election
-    /// that needs one of them. (That joint steps need majorities of C₀ anyway is a second defence, not a reason to drop
-    /// this one.)
+    /// Whether the leader may append a configuration now. The active configuration and an entry of the leader's own
+    /// term must both be committed (bug 24). Without the second condition, with voters C₀ = {1,2,3,4}:
+    ///  1. n1 leads t1 and appends C₁ to its own log only.
+    ///  2. n2 wins t2 with n3 and n4 and, unaware of C₁, appends C₂. C₀ now has two successors, and their quorums
+    ///     need not intersect.
+    ///  3. n1 returns, wins t3 and commits under C₁, while other nodes commit different entries under C₂.
+    /// With the condition, n2 first commits an entry of t2 on a majority of C₀. n1's log ends in t1, so it cannot get a
+    /// vote from any of them. Joint steps also need a majority of C₀, but that is a second safeguard and does not
+    /// replace this one.
     var isChangeAllowed: Bool {
         let isBarred = !ownTermIsCommitted || history.newestIndex > commit
         return !configuration.isJoint && transfer == nil && !isBarred
     }
 
-    /// Turns a proposed change into the entry of the configuration it leads to; the reason if it cannot be done now.
+    /// Appends the configuration that results from a proposed change, or returns the reason for rejecting it.
     mutating func appendMembershipChange(_ proposal: Proposal) -> RefusalReason? {
         guard isChangeAllowed else { return .changeUnderWay }
         let change: MembershipChange
@@ -94,20 +96,20 @@ extension RaftCore {
             return .invalidChange
         }
         for id in change.promote {
-            guard let place = placeOfPeer(id), peers[place].catchUp.isCaughtUp else { return .notCaughtUp }
+            guard let peerIndex = placeOfPeer(id), peers[peerIndex].catchUp.isCaughtUp else { return .notCaughtUp }
         }
         guard isReachable(next) else { return .quorumUnreachable }
         appendConfiguration(next, proposal: proposal.id)
         return nil
     }
 
-    /// Could be committed with those who answered within an election timeout. Once a joint configuration is in force
-    /// there is no way back but through it, so one that cannot be left is not entered (bug 28).
+    /// Returns true if the nodes that responded within the last election timeout are a quorum of `next`. A joint
+    /// configuration cannot be aborted, so the leader does not enter one that it could not complete (bug 28).
     func isReachable(_ next: Configuration) -> Bool {
         next.hasQuorum { node in
             if node == nodeID { return true }
-            guard let place = placeOfPeer(node) else { return false }
-            return !isSilent(peerAt: place)
+            guard let peerIndex = placeOfPeer(node) else { return false }
+            return !isSilent(peerAt: peerIndex)
         }
     }
 
@@ -119,38 +121,39 @@ extension RaftCore {
         appendAsLeader(kind: .configuration, proposal: proposal, payload: next.encode())
     }
 
-    /// What follows from a configuration's commit; once per step, on the leader.
+    /// Leaves a committed joint configuration, or gives up leadership if this node is no longer a voter. The leader
+    /// calls it once per step.
     ///
-    /// Leaving joint (bug 26: only when the joint entry itself is committed):
-    ///  1. L1 appends joint J and fails. L2 has J in its log and cannot know whether J is committed.
-    ///  2. L2's no-op commits: by J's rule (both majorities), because J is in force at L2. So J is committed as well.
-    ///  3. Now, and not before, L2 appends the configuration without the outgoing half.
-    /// The same code does it for L1, which merely never changed.
+    /// A joint configuration is left only after its own entry is committed (bug 26):
+    ///  1. L1 appends joint configuration J and fails. L2 has J in its log but cannot know whether J is committed.
+    ///  2. L2's no-op commits with both majorities, because J is active on L2. J is therefore committed too.
+    ///  3. Only now does L2 append the configuration without the outgoing half.
+    /// The same code handles the case in which L1 does not fail.
     mutating func advanceMembership() {
         let isSettled = history.newestIndex <= commit && ownTermIsCommitted
         guard configuration.isJoint || !standing.isVoter, transfer == nil, isSettled else { return }
         if configuration.isJoint {
             appendConfiguration(configuration.leavingJoint(), proposal: .none)
         } else if !startTransfer(to: nil) {
-            // Not a voter any more, the others can do without, and there is nobody to hand over to.
+            // This node is no longer a voter and there is no transfer target, so it steps down.
             becomeFollower(term: term, leader: nil)
         }
     }
 }
 
-/// What the configurations make of this node.
+/// This node's membership status, derived from the configuration history.
 package struct OwnStanding: Hashable, Sendable {
-    /// Votes in the configuration in force.
+    /// Whether it is a voter in the active configuration.
     var isVoter = false
-    /// Votes in it, or in one before it that it is not yet known to have replaced for good.
+    /// Whether it is a voter in the committed configuration or any later one.
     var mayLead = false
-    /// A committed configuration no longer has it.
+    /// Whether a committed configuration has removed it.
     var isRemoved = false
-    /// Others said so.
+    /// Whether a peer has reported its removal.
     package var wasTold = false
-    /// Some voter is preferred as leader.
+    /// Whether another voter has a higher leadership priority.
     var hasLowerPriority = false
-    /// The configuration names another data directory for its id.
+    /// Whether the configuration records a different data directory for its id.
     var isDisplaced = false
 
     var isEligible: Bool { mayLead && !isRemoved && !isDisplaced }

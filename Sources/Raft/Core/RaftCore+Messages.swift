@@ -1,7 +1,7 @@
-/// The door for messages: who is listened to, what a term does on arrival, and which part handles what.
+/// Incoming messages: sender validation, term handling and dispatch.
 ///
-/// This code must never stop the process for anything a network can deliver. Messages that no correct member sends are
-/// dropped and counted, and told as a `Contradiction` when they prove that some disk is older than it was.
+/// No message from the network may crash the process. Messages that no correct member would send are dropped and
+/// counted, and are reported as `RollbackEvidence` if they prove that a disk was rolled back.
 extension RaftCore {
     /// Terms and indexes beyond this cannot be reached in practice; refusing them keeps arithmetic from overflowing.
     static let numberMax: UInt64 = 1 << 62
@@ -22,15 +22,16 @@ extension RaftCore {
             receivePreVoteRequest(message, request)
             return
         case .preVoteReply(let reply) where reply.isRemoved, .voteReply(let reply) where reply.isRemoved:
-            // True in every term, and terms of a cluster that goes on without this node are none of its business.
+            // Removal is final in every term, and a removed node does not need to adopt the cluster's term.
             learnOfRemoval()
             return
         case .preVoteReply(let reply) where reply.granted:
-            // Carries the term that was asked about, not the sender's.
+            // A granted pre-vote carries the proposed term, not the sender's current term.
             receivePreVoteGrant(message)
             return
         case .voteRequest(let request) where message.term > term && !request.isTransfer && protectsLeader:
-            // Stickiness (thesis §4.2.3): a node that lost contact must not depose a leader that others hear.
+            // Leader stickiness (thesis §4.2.3): a node that lost contact must not depose a leader that others can
+            // reach.
             return
         case .append, .heartbeat, .snapshotChunk, .timeoutNow:
             if message.term > term { becomeFollower(term: message.term, leader: message.from) }
@@ -41,7 +42,7 @@ extension RaftCore {
         dispatch(message)
     }
 
-    /// `message.term` is now at most our own; handlers that need it to be equal say so.
+    /// Routes a message whose term is at most the current term. Handlers that require the current term check for it.
     private mutating func dispatch(_ message: Message) {
         let isCurrent = message.term == term
         switch message.body {
@@ -53,7 +54,7 @@ extension RaftCore {
             if isCurrent {
                 receiveVoteRequest(message, request)
             } else {
-                // A stale sender must learn the term, or nobody ever leads (catalogue bug 37).
+                // A stale sender must learn the current term, or elections can stall forever (catalogue bug 37).
                 send(to: message.from, .voteReply(VoteReply(granted: false)))
             }
         case .voteReply(let reply):
@@ -90,7 +91,7 @@ extension RaftCore {
         }
     }
 
-    /// The higher term is the whole message: it deposes the sender, which then reads no further (bug 37).
+    /// Responds to a stale leader. Only the higher term matters: the sender steps down and ignores the body (bug 37).
     private mutating func answerStaleAppend(_ message: Message, _ request: AppendRequest) {
         let result = AppendReply.Result.conflict(
             rejected: request.previous.index, hint: .zero, lastIndex: log.lastIndex)
@@ -101,16 +102,17 @@ extension RaftCore {
         send(to: message.from, .heartbeatReply(HeartbeatReply(round: 0, featureLevelMax: options.featureLevelMax)))
     }
 
-    // MARK: Who is listened to
+    // MARK: Sender validation
 
-    /// Whether `message` comes from where it should, for what the node around handles itself (snapshots).
+    /// Returns true if the sender is acceptable. The node uses this for messages that it handles itself, such as
+    /// snapshots.
     public func listens(to message: Message) -> Bool {
         !isStranger(message) && (!wasRemoved(message.from) || isHeardDespiteRemoval(message))
     }
 
-    /// Another data directory speaks under a member's id: a disk that was lost, with the votes and acknowledgements
-    /// that had been given on it (catalogue bug 9). Ids that no configuration has are heard: this node may be the one
-    /// that does not know yet.
+    /// Returns true if the message has a member's id but a different incarnation. That member lost its disk, including
+    /// its votes and acknowledgements (catalogue bug 9). Unknown ids are accepted, because this node's configuration
+    /// may be out of date.
     private func isStranger(_ message: Message) -> Bool {
         let bound =
             configuration.incarnation(of: message.from)
@@ -118,12 +120,13 @@ extension RaftCore {
         return bound != 0 && bound != message.incarnation
     }
 
-    /// Only a committed configuration counts, so that nothing brings the node back: ids are not used twice.
+    /// Returns true if a committed configuration removed `node`. Such a removal is final, because ids are never reused.
     private func wasRemoved(_ node: NodeID) -> Bool {
         !configuration.isMember(node) && history.committed.configuration.wasRemoved(node)
     }
 
-    /// A removed leader goes on until it has handed over; and a leader hears from a departing peer whether it knows.
+    /// Allows two kinds of messages from removed nodes: those of a removed leader until it transfers leadership, and a
+    /// departing peer's responses to the leader.
     private func isHeardDespiteRemoval(_ message: Message) -> Bool {
         guard message.term == term else { return false }
         switch message.body {
@@ -136,7 +139,8 @@ extension RaftCore {
         }
     }
 
-    /// No term, no vote, no timer changes for a removed node (catalogue bug 34); but it is told where it stands.
+    /// Tells a removed node that it was removed or that its term is stale. Its messages never change this node's term,
+    /// vote or timers (catalogue bug 34).
     private mutating func answerRemoved(_ message: Message) {
         switch message.body {
         case .preVoteRequest: send(to: message.from, .preVoteReply(VoteReply(granted: false, isRemoved: true)))
@@ -147,7 +151,8 @@ extension RaftCore {
         }
     }
 
-    /// True when the sender leads the current term, which also counts as hearing from it.
+    /// Accepts `sender` as leader of the current term and resets the election timer. Returns false if the term already
+    /// has a different leader.
     mutating func acceptsLeader(_ sender: NodeID) -> Bool {
         if let leader, leader != sender {
             contradict(.secondLeader(leader: leader), shownBy: sender)
@@ -159,16 +164,17 @@ extension RaftCore {
         return true
     }
 
-    /// A leader of this term was heard within the shortest election timeout (or this node is it).
+    /// Whether this node is the leader or has heard from the leader within the minimum election timeout.
     package var hearsLeader: Bool {
         role == .leader || (leader != nil && electionElapsedTicks < options.electionTimeoutTicks)
     }
 
-    /// Nobody but the leader itself may bring an election about now. Without check-quorum a leader that hears nobody
-    /// stays in office, so its followers must not protect it.
+    /// Whether this node rejects elections that the leader did not request. Without CheckQuorum an isolated leader
+    /// never steps down, so followers must not protect it.
     var protectsLeader: Bool { (options.checkQuorum && hearsLeader) || keepsPromise }
 
-    /// Shape only: numbers within reach, entries contiguous and in term order (catalogue bugs 12, 13).
+    /// Checks only that the message is well formed: numbers are in range, and entries are contiguous and in term order
+    /// (catalogue bugs 12, 13).
     private static func isPlausible(_ message: Message) -> Bool {
         guard message.term.rawValue < numberMax else { return false }
         switch message.body {

@@ -1,21 +1,21 @@
-// The leader's list of peers as members come and go.
+// Maintains the leader's list of peers as members are added and removed.
 //
-// This code owns the list of peers and the farewell of those who left. It must never count a departing peer anywhere,
-// or keep one for ever.
+// A departing (removed) peer must never count in a quorum, and must eventually be dropped from the list.
 
-/// The end of a peer's membership. It goes on receiving entries until it knows that it was removed, because a node that
-/// does not know goes on asking for votes (catalogue bug 34).
+/// Tracks a removed peer. The leader keeps replicating to it until it learns of its removal, because otherwise it would
+/// keep requesting votes (catalogue bug 34).
 package struct Departure: Hashable, Sendable {
-    /// The configuration that no longer has it.
+    /// The index of the configuration that removed the peer.
     package var index: LogIndex
     var deadlineTicks: UInt64
-    /// The heartbeat round whose answer proves that it knows the commit; nil before it could.
+    /// The heartbeat round whose response proves that the peer knows its removal is committed. nil until the removal is
+    /// committed and replicated to the peer.
     package var farewellRound: UInt64?
 }
 
 extension RaftCore {
-    /// Makes the peers those of the configuration in force: new ones are probed from the end of the log, those who left
-    /// depart. A joint configuration has both halves, so who leaves with its second step counts until then.
+    /// Updates `peers` to match the active configuration. New peers are probed from the end of the log, and removed
+    /// peers start departing. Outgoing voters remain members until the second step of a joint change.
     mutating func followConfigurationAsLeader() {
         var next: [Progress] = []
         for member in configuration.members where member.id != nodeID {
@@ -30,7 +30,7 @@ extension RaftCore {
             if progress.departure == nil {
                 progress.departure = Departure(index: history.newestIndex, deadlineTicks: deadline)
             }
-            // Only so many, should members leave faster than they can be told.
+            // Bound the list in case members are removed faster than they can be notified.
             if next.count < 2 * Configuration.membersMax { next.append(progress) }
         }
         peers = next.sorted { $0.peer < $1.peer }
@@ -40,18 +40,18 @@ extension RaftCore {
     }
 
     var hasDepartingPeers: Bool {
-        for place in peers.indices where peers[place].departure != nil { return true }
+        for peerIndex in peers.indices where peers[peerIndex].departure != nil { return true }
         return false
     }
 
-    /// Lets go of peers that know of their removal, or could not be told in ten election timeouts.
+    /// Drops departing peers that know of their removal or could not be notified within ten election timeouts.
     mutating func tickDepartures() {
         guard hasDepartingPeers else { return }
-        for place in peers.indices {
-            guard let departure = peers[place].departure, departure.farewellRound == nil else { continue }
-            // Its next heartbeat will carry a commit that includes its removal.
-            if min(peers[place].match, commit) >= departure.index {
-                peers[place].departure?.farewellRound = reads.round + 1
+        for peerIndex in peers.indices {
+            guard let departure = peers[peerIndex].departure, departure.farewellRound == nil else { continue }
+            // The next heartbeat to this peer carries a commit index that covers its removal.
+            if min(peers[peerIndex].match, commit) >= departure.index {
+                peers[peerIndex].departure?.farewellRound = reads.round + 1
             }
         }
         peers.removeAll { progress in
@@ -61,15 +61,15 @@ extension RaftCore {
         }
     }
 
-    /// An answer of the peer at `place`. The first names the directory that speaks for it in this term; another one
-    /// under the same id is a stranger, whose disk need not hold what the first acknowledged (catalogue bug 9).
-    mutating func hearPeer(at place: Int, _ message: Message) -> Bool {
-        if peers[place].incarnation == 0 { peers[place].incarnation = message.incarnation }
-        guard peers[place].incarnation == message.incarnation else {
+    /// Records a response from a peer, or returns false to ignore it. The first response of the term fixes the peer's
+    /// incarnation. A different incarnation may lack the entries that the first acknowledged (catalogue bug 9).
+    mutating func hearPeer(at peerIndex: Int, _ message: Message) -> Bool {
+        if peers[peerIndex].incarnation == 0 { peers[peerIndex].incarnation = message.incarnation }
+        guard peers[peerIndex].incarnation == message.incarnation else {
             ignoredMessages += 1
             return false
         }
-        peers[place].heard()
+        peers[peerIndex].heard()
         return true
     }
 }

@@ -1,9 +1,9 @@
-// Storage as messages: what is to be written, what was, and which messages wait for it.
+// Asynchronous storage: the write staged by the current step, pending writes, messages held until a write completes,
+// and `durableIndex`.
 //
-// This code owns the staged write of the current step, the list of pending writes, held messages, `durableIndex`. It
-// must never count a write for entries that were replaced after it was asked for (catalogue bug 17).
+// A completed write must never count for entries that were replaced after it was requested (catalogue bug 17).
 
-/// What the current step wants durable; becomes one `PersistRequest` at its end.
+/// The changes that the current step needs to persist. They become one `PersistRequest` at the end of the step.
 struct StagedWrite: Hashable, Sendable {
     var hardStateChanged = false
     var resetTo: LogPosition?
@@ -14,23 +14,24 @@ struct StagedWrite: Hashable, Sendable {
     var isEmpty: Bool { !hardStateChanged && resetTo == nil && truncateFrom == nil && firstEntry == nil }
 }
 
-/// A write asked for and not yet reported durable.
+/// A write that has been requested but not yet reported durable.
 package struct PendingWrite: Hashable, Sendable {
     package var sequence: UInt64
-    /// Once durable, the log is durable up to here. Lowered when the suffix is cut while the write is under way, so
-    /// that its completion proves nothing about the entries that came to stand there instead.
+    /// The index through which the log is durable once this write completes. A truncation lowers it while the write is
+    /// pending, so that the write does not count for the replacement entries.
     package var lastIndex: LogIndex
     var issuedTicks: UInt64
 }
 
+/// An outgoing message that is held until the write numbered `sequence` is durable.
 package struct HeldMessage: Hashable, Sendable {
     package var sequence: UInt64
     package var message: Message
 }
 
 extension RaftCore {
-    /// More than the members of a cluster can cause between two syncs; beyond it the newest is dropped, as any network
-    /// may do.
+    /// The maximum number of held messages, which exceeds what the members can trigger between two syncs. Further
+    /// messages are dropped, which Raft tolerates as packet loss.
     static let heldMax = 1024
 
     // MARK: Staging
@@ -55,7 +56,7 @@ extension RaftCore {
         if history.truncate(from: from) { configurationChanged() }
         forgetDurability(after: from.previous)
         if let first = staged.firstEntry {
-            // Entries of this very step were never handed to storage: nothing to cut for them.
+            // Entries appended in this step have not been passed to storage, so they need no truncation there.
             if from > first { return }
             staged.firstEntry = nil
             if from == first { return }
@@ -74,8 +75,8 @@ extension RaftCore {
 
     private mutating func forgetDurability(after index: LogIndex) {
         durableIndex = min(durableIndex, index)
-        for place in pendingWrites.indices where pendingWrites[place].lastIndex > index {
-            pendingWrites[place].lastIndex = index
+        for writeIndex in pendingWrites.indices where pendingWrites[writeIndex].lastIndex > index {
+            pendingWrites[writeIndex].lastIndex = index
         }
     }
 
@@ -85,7 +86,7 @@ extension RaftCore {
         let entries = staged.firstEntry.map { log.entries(from: $0) } ?? []
         var newHardState: HardState?
         if staged.hardStateChanged || hardState.commit < commit {
-            // The commit hint rides along; it never causes a write of its own.
+            // The commit index is persisted only as part of another write. It never causes a write by itself.
             hardState.commit = commit
             newHardState = hardState
         }
@@ -103,7 +104,7 @@ extension RaftCore {
 
     mutating func writeCompleted(_ sequence: UInt64) {
         Invariant.require(
-            .acknowledgedIsDurable, sequence < nextSequence, "write \(sequence) completed, it was never asked for")
+            .acknowledgedIsDurable, sequence < nextSequence, "write \(sequence) completed but was never requested")
         guard sequence > durableSequence else { return }
         durableSequence = sequence
         var done = 0
@@ -122,8 +123,8 @@ extension RaftCore {
         }
     }
 
-    /// The oldest write has been under way for a whole election timeout: this disk hangs. Such a node must neither
-    /// keep others from electing nor stand itself (catalogue bugs 38 and 44).
+    /// Whether the oldest pending write has taken a full election timeout. A node with a stalled disk must neither
+    /// campaign nor prevent others from electing a leader (catalogue bugs 38 and 44).
     var diskHangs: Bool {
         guard let oldest = pendingWrites.first else { return false }
         return nowTicks - oldest.issuedTicks >= UInt64(options.electionTimeoutTicks)
@@ -150,7 +151,8 @@ extension RaftCore {
         held = kept
     }
 
-    /// Messages of earlier terms were dropped with the term; requests for votes also end with the candidacy.
+    /// Returns false for a held message that is obsolete: one from an earlier term, or a vote request of a finished
+    /// campaign.
     private func isStillMeant(_ message: Message) -> Bool {
         switch message.body {
         case .voteRequest: role == .candidate && message.term == term

@@ -1,7 +1,7 @@
-/// Proposals: appended by the leader, forwarded by followers, refused with a reason by everyone else.
+/// Proposals: the leader appends them, followers forward them, and a node without a leader rejects them.
 ///
-/// This code must never propose anything twice (catalogue bug 70). A refusal is a promise that nothing was appended;
-/// silence leaves the outcome open, and only the proposer's own apply closes it.
+/// A proposal must never be appended twice (catalogue bug 70). A rejection guarantees that nothing was appended.
+/// Without a rejection, the outcome is unknown until the proposing node learns it from the entries it applies.
 extension RaftCore {
     mutating func propose(_ proposals: [Proposal]) {
         guard !proposals.isEmpty else { return }
@@ -14,9 +14,9 @@ extension RaftCore {
         }
     }
 
-    /// Takes up what was forwarded to this leader in this term, once. Everything else meets silence: a copy of the same
-    /// message may have been taken up before, so a refusal could be a lie. The proposer finds out by itself: when it
-    /// applies an entry of a later term, whatever it forwarded before and did not see applied can never be.
+    /// Appends proposals that were forwarded to this leader in this term, at most once each. Others are ignored rather
+    /// than rejected, because a duplicate of the message may already have been appended. When the proposer applies an
+    /// entry of a later term, it knows that its unapplied forwarded proposals will never commit.
     mutating func receiveForward(_ message: Message, _ request: ForwardRequest) {
         guard role == .leader, message.term == term, configuration.isMember(message.from) else { return }
         let fresh = request.proposals.filter { $0.id.origin == message.from && markSeen($0.id) }
@@ -24,8 +24,8 @@ extension RaftCore {
     }
 
     private mutating func markSeen(_ id: ProposalID) -> Bool {
-        for place in seenProposals.indices where seenProposals[place].origin == id.origin {
-            return seenProposals[place].insert(id.nonce)
+        for windowIndex in seenProposals.indices where seenProposals[windowIndex].origin == id.origin {
+            return seenProposals[windowIndex].insert(id.nonce)
         }
         var window = SeenProposals(origin: id.origin)
         let isNew = window.insert(id.nonce)
@@ -37,7 +37,7 @@ extension RaftCore {
         if !proposals.isEmpty { outbox.append(.proposalsRefused(proposals: proposals, reason: reason)) }
     }
 
-    /// Appends what fits the limits; returns the rest, at most one refusal per reason.
+    /// Appends the proposals that are within the limits and returns the rest, grouped by rejection reason.
     private mutating func appendProposals(_ proposals: [Proposal]) -> [ForwardRefusal] {
         var refusals: [ForwardRefusal] = []
         let applyIsBehind = log.bytes(after: applied, through: commit) >= options.unappliedBytesMax
@@ -48,8 +48,8 @@ extension RaftCore {
             if cost > options.entryBytesMax {
                 reason = .tooLarge
             } else if transfer != nil {
-                // The next leader is to have everything (catalogue bug 40: not for longer than the transfer's
-                // deadline).
+                // The transfer target needs the complete log. The transfer's deadline bounds this pause (catalogue bug
+                // 40).
                 reason = .transferring
             } else if proposal.kind == .membershipChange {
                 reason = appendMembershipChange(proposal)
@@ -66,25 +66,26 @@ extension RaftCore {
         return refusals
     }
 
-    /// Enough voters have room on their disks to commit what is appended. Without, commands would only pile up, and stand
-    /// in the way of the next leader.
+    /// Whether a quorum of voters has enough disk space to commit new entries. Otherwise uncommitted commands would
+    /// accumulate and block the next leader.
     private var quorumHasStorage: Bool {
         configuration.hasQuorum { node in
             if node == nodeID { return true }
-            for place in peers.indices where peers[place].peer == node { return !peers[place].storageIsLow }
+            for peerIndex in peers.indices where peers[peerIndex].peer == node { return !peers[peerIndex].storageIsLow }
             return true
         }
     }
 
     private static func add(_ id: ProposalID, _ reason: RefusalReason, to refusals: inout [ForwardRefusal]) {
-        for place in refusals.indices where refusals[place].reason == reason {
-            refusals[place].proposals.append(id)
+        for index in refusals.indices where refusals[index].reason == reason {
+            refusals[index].proposals.append(id)
             return
         }
         refusals.append(ForwardRefusal(proposals: [id], reason: reason))
     }
 
-    /// One message per `appendBytesMax`; the size limit is checked here, before a needless journey.
+    /// Forwards proposals in batches of up to `appendBytesMax`. Oversized proposals are rejected here to save a round
+    /// trip.
     private mutating func forward(_ proposals: [Proposal], to leader: NodeID) {
         var tooLarge: [ProposalID] = []
         var batch: [Proposal] = []

@@ -1,42 +1,44 @@
-// Linearizable reads by ReadIndex (thesis §6.4): the leader proves that it still leads by one heartbeat round shared
-// by all reads that wait, then answers with its commit index. Where a follower's question is that proof, no round is made.
+// Linearizable reads with ReadIndex (thesis §6.4). The leader confirms its leadership with one heartbeat round for all
+// waiting reads, then returns its commit index. No round is needed if a follower's request already confirms it.
 //
-// This code owns the queues of reads. It must never answer before an entry of the own term is committed (catalogue
-// bugs 45, 46), or with a round that began before the read came (invariant 10).
+// A read must not be served before an entry of the leader's term is committed (catalogue bugs 45, 46), or using a round
+// that started before the read arrived (invariant 10).
 
-/// A follower's question, standing for all reads that wait there.
+/// A follower's ReadIndex request, which covers all reads waiting on that follower.
 package struct RemoteRead: Hashable, Sendable {
     package var peer: NodeID
     package var context: UInt64
 }
 
-/// A name under which a follower asked: an answer to it serves the reads that had come by then.
+/// A ReadIndex request that this follower has sent. Its response serves the reads that arrived before it was sent.
 package struct AskedName: Hashable, Sendable {
     package var context: UInt64
-    /// The name covers so many of the asked reads, from the first on.
+    /// The number of reads at the front of `requested` that this request covers.
     package var readCount: Int
 }
 
+/// The linearizable reads in progress on one node.
 package struct ReadQueue: Hashable, Sendable {
-    // Anywhere: reads of this node that nothing was done for yet.
+    // All roles: local reads for which no round or request has started.
     package var waiting: [ReadID] = []
     // Leader.
-    /// Served by lease in the present step.
+    /// Reads served under the leader lease in the current step.
     var leased: [ReadID] = []
     package var remoteWaiting: [RemoteRead] = []
     package var confirming: [ReadID] = []
     package var remoteConfirming: [RemoteRead] = []
-    /// The commit index when the round under way began; nil when none is.
+    /// The commit index at the start of the current round, or nil if no round is in progress.
     package var confirmingIndex: LogIndex?
     package var confirmingRound: UInt64 = 0
-    /// The last round begun. Grows for the life of the process, which no two leaderships of one term outlive.
+    /// The last round started. It increases for the lifetime of the process. That is enough, because a node never leads
+    /// the same term again after a restart.
     package var round: UInt64 = 0
-    // Follower: the reads that the leader was asked for, in the order in which they came.
+    // Follower: the reads for which a read index has been requested, in arrival order.
     package var asked: [ReadID] = []
-    /// Oldest first; empty while no question is under way.
+    /// The outstanding requests, oldest first.
     package var askedNames: [AskedName] = []
     var askedTicks = 0
-    /// Starts at a random place, so that answers to an earlier process of this node match nothing.
+    /// Starts at a random value, so that responses addressed to an earlier process of this node do not match.
     package var nextContext: UInt64
 
     init(firstContext: UInt64) { nextContext = firstContext }
@@ -66,30 +68,31 @@ extension RaftCore {
             send(to: message.from, .readReply(ReadReply(context: request.context, index: nil)))
             return
         }
-        // A follower asks one question at a time: a new one replaces the old.
+        // A follower has one logical request at a time, so a new request replaces the previous one.
         let read = RemoteRead(peer: message.from, context: request.context)
         if provesLeadership(message) {
             send(to: read.peer, .readReply(ReadReply(context: read.context, index: commit)))
             return
         }
-        for place in reads.remoteWaiting.indices where reads.remoteWaiting[place].peer == message.from {
-            reads.remoteWaiting[place] = read
+        for index in reads.remoteWaiting.indices where reads.remoteWaiting[index].peer == message.from {
+            reads.remoteWaiting[index] = read
             return
         }
         reads.remoteWaiting.append(read)
     }
 
-    /// A question is sent after its reads came and carries the follower's term, so it says of its sender what an answer
-    /// to a round would say. If that follower and this node are a quorum, as among three voters, no later term had a
-    /// leader when the reads came.
-    private func provesLeadership(_ question: Message) -> Bool {
-        guard question.term == term, ownTermIsCommitted, let place = placeOfPeer(question.from),
-            peers[place].incarnation == question.incarnation
+    /// Returns true if the request itself confirms leadership. A follower sends it after its reads arrived and includes
+    /// its term, so it is equivalent to a heartbeat response. If that follower and this node are a quorum, as with
+    /// three voters, no later term had a leader when the reads arrived.
+    private func provesLeadership(_ request: Message) -> Bool {
+        guard request.term == term, ownTermIsCommitted, let peerIndex = placeOfPeer(request.from),
+            peers[peerIndex].incarnation == request.incarnation
         else { return false }
-        return configuration.hasQuorum { $0 == nodeID || $0 == question.from }
+        return configuration.hasQuorum { $0 == nodeID || $0 == request.from }
     }
 
-    /// Ends the round under way if a quorum answered it, and begins the next if reads wait; once per step.
+    /// Finishes the current round if a quorum has responded, and starts another if reads are waiting. Called once per
+    /// step.
     mutating func confirmReads() {
         finishRound()
         guard reads.confirmingIndex == nil, !reads.waiting.isEmpty || !reads.remoteWaiting.isEmpty, ownTermIsCommitted
@@ -102,7 +105,7 @@ extension RaftCore {
         swap(&reads.confirming, &reads.waiting)
         swap(&reads.remoteConfirming, &reads.remoteWaiting)
         broadcastHeartbeat()
-        finishRound()  // A sole voter needs nobody's answer.
+        finishRound()  // A sole voter needs no responses.
     }
 
     private mutating func finishRound() {
@@ -116,23 +119,26 @@ extension RaftCore {
         reads.confirmingIndex = nil
     }
 
-    /// A quorum answered this round of heartbeats or a later one.
+    /// Returns true if a quorum has responded to this heartbeat round or a later one.
     func isConfirmed(round: UInt64) -> Bool {
         configuration.hasQuorum { node in
             if node == nodeID { return true }
-            for place in peers.indices where peers[place].peer == node { return peers[place].confirmedRound >= round }
+            for peerIndex in peers.indices where peers[peerIndex].peer == node {
+                return peers[peerIndex].confirmedRound >= round
+            }
             return false
         }
     }
 
-    /// What the lease allowed, in one effect. The commit index has at most grown since.
+    /// Releases the reads accepted under the leader lease in one effect. The commit index can only have increased since
+    /// they were accepted.
     mutating func answerLeasedReads() {
         guard !reads.leased.isEmpty else { return }
         outbox.append(.readReady(reads: reads.leased, index: commit))
         reads.leased.removeAll(keepingCapacity: true)
     }
 
-    /// Leadership is lost: what it had not confirmed it cannot answer (catalogue bug 50).
+    /// Rejects all unconfirmed reads when leadership is lost (catalogue bug 50).
     mutating func refuseLeaderReads() {
         for read in reads.remoteConfirming + reads.remoteWaiting {
             send(to: read.peer, .readReply(ReadReply(context: read.context, index: nil)))
@@ -147,10 +153,10 @@ extension RaftCore {
 
     // MARK: Follower
 
-    /// Names of one question at most: an answer that takes longer than so many repetitions comes too late.
+    /// The maximum number of outstanding retries. A response to an older request is ignored.
     private static let askedNamesMax = 32
 
-    /// Asks the leader on behalf of all reads that wait, unless a question is under way; once per step.
+    /// Requests a read index for all waiting reads, unless a request is outstanding. Called once per step.
     mutating func askForReads() {
         guard role == .follower, let leader, reads.askedNames.isEmpty, !reads.waiting.isEmpty else { return }
         swap(&reads.asked, &reads.waiting)
@@ -166,26 +172,26 @@ extension RaftCore {
     }
 
     mutating func receiveReadReply(_ reply: ReadReply) {
-        guard let place = reads.askedNames.lastIndex(where: { $0.context == reply.context }) else { return }
+        guard let requestIndex = reads.askedNames.lastIndex(where: { $0.context == reply.context }) else { return }
         guard let index = reply.index else {
-            // What was refused earlier has been asked again since.
-            guard place == reads.askedNames.count - 1 else { return }
+            // Ignore the rejection of an earlier request, because its reads have been requested again.
+            guard requestIndex == reads.askedNames.count - 1 else { return }
             refuseReads(reads.asked, .notLeader)
             reads.asked.removeAll(keepingCapacity: true)
             reads.askedNames.removeAll(keepingCapacity: true)
             return
         }
-        let served = reads.askedNames[place].readCount
+        let served = reads.askedNames[requestIndex].readCount
         outbox.append(.readReady(reads: Array(reads.asked.prefix(served)), index: index))
         reads.asked.removeFirst(served)
-        reads.askedNames.removeFirst(place + 1)
+        reads.askedNames.removeFirst(requestIndex + 1)
         for later in reads.askedNames.indices { reads.askedNames[later].readCount -= served }
-        // Repeated without a further read: nothing is left to ask for.
+        // The later retries covered no additional reads, so nothing is outstanding.
         if reads.asked.isEmpty { reads.askedNames.removeAll(keepingCapacity: true) }
     }
 
-    /// An unanswered question is asked again, for all that wait by now: it may have been lost. The names of before stay
-    /// good: on a long line, where every answer takes longer than this, no read would ever succeed otherwise.
+    /// Retries a request that may have been lost, adding the reads that have arrived since. Earlier requests stay
+    /// valid. Otherwise no read would succeed on a link whose round trip exceeds the retry interval.
     mutating func tickReads() {
         guard !reads.askedNames.isEmpty, let leader else { return }
         reads.askedTicks += 1

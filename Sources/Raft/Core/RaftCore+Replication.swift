@@ -1,39 +1,38 @@
-/// The leader's side of replication: what to send to whom, what answers mean, when entries are committed.
+/// The leader's side of replication: sending entries, handling responses and advancing the commit index.
 ///
-/// This code owns `peers` and the leader's commit rule. It must never send entries that do not follow `previous`
-/// directly (catalogue bugs 12, 13), commit by counting an entry of another term (bug 10), or count anyone but voters
-/// (bug 15).
+/// Entries in an append must directly follow `previous` (catalogue bugs 12, 13). The leader must never commit an entry
+/// of another term by counting replicas (bug 10), or count non-voters (bug 15).
 extension RaftCore {
     // MARK: Time
 
-    mutating func tickPeer(at place: Int) {
-        peers[place].silentTicks += 1
-        if peers[place].isLearner { tickCatchUp(at: place) }
-        peers[place].waitedTicks += 1
-        let waited = peers[place].waitedTicks
-        switch peers[place].state {
+    mutating func tickPeer(at peerIndex: Int) {
+        peers[peerIndex].silentTicks += 1
+        if peers[peerIndex].isLearner { tickCatchUp(at: peerIndex) }
+        peers[peerIndex].waitedTicks += 1
+        let waited = peers[peerIndex].waitedTicks
+        switch peers[peerIndex].state {
         case .probe:
-            if waited >= options.heartbeatTicks { peers[place].probeOutstanding = false }
+            if waited >= options.heartbeatTicks { peers[peerIndex].probeOutstanding = false }
         case .replicate:
-            if peers[place].inflight.isEmpty {
-                peers[place].waitedTicks = 0
+            if peers[peerIndex].inflight.isEmpty {
+                peers[peerIndex].waitedTicks = 0
             } else if waited >= options.electionTimeoutTicks {
-                peers[place].becomeProbe(next: peers[place].match.next)
+                peers[peerIndex].becomeProbe(next: peers[peerIndex].match.next)
             }
         case .loading:
-            if waited >= options.electionTimeoutTicks { peers[place].becomeProbe(next: peers[place].next) }
+            if waited >= options.electionTimeoutTicks { peers[peerIndex].becomeProbe(next: peers[peerIndex].next) }
         case .snapshot:
-            break  // Ends with `snapshotSent`, which the sender's own time-outs guarantee.
+            break  // `snapshotSent` ends this state. The sender's timeouts guarantee that it arrives.
         }
     }
 
     mutating func broadcastHeartbeat() {
         heartbeatElapsedTicks = 0
-        for place in peers.indices {
-            let known = min(commit, peers[place].match)
-            peers[place].toldCommit = max(peers[place].toldCommit, known)
-            let sent = peers[place].sentBefore > peers[place].match ? peers[place].sentBefore : .zero
-            send(to: peers[place].peer, .heartbeat(Heartbeat(commit: known, round: reads.round, sent: sent)))
+        for peerIndex in peers.indices {
+            let known = min(commit, peers[peerIndex].match)
+            peers[peerIndex].toldCommit = max(peers[peerIndex].toldCommit, known)
+            let sent = peers[peerIndex].sentBefore > peers[peerIndex].match ? peers[peerIndex].sentBefore : .zero
+            send(to: peers[peerIndex].peer, .heartbeat(Heartbeat(commit: known, round: reads.round, sent: sent)))
         }
         leaseRoundBegins()
         remindTransferTarget()
@@ -48,13 +47,13 @@ extension RaftCore {
             Entry(index: log.lastIndex.next, term: leaderTerm, kind: kind, proposal: proposal, payload: payload))
     }
 
-    /// Commits what a quorum of voters has on disk, if its term is our own (paper §5.4.2). Our own part is
-    /// `durableIndex`, not the end of the log (catalogue bug 16).
+    /// Commits the highest index that is durable on a quorum, if its entry is from the current term (paper §5.4.2). The
+    /// leader counts its own `durableIndex`, not the end of its log (catalogue bug 16).
     mutating func advanceLeaderCommit() {
         commitCheckNeeded = false
         let index = configuration.quorumIndex { node in
             if node == nodeID { return durableIndex }
-            for place in peers.indices where peers[place].peer == node { return peers[place].match }
+            for peerIndex in peers.indices where peers[peerIndex].peer == node { return peers[peerIndex].match }
             return .zero
         }
         guard index > commit, log.term(at: index) == leaderTerm else { return }
@@ -64,88 +63,89 @@ extension RaftCore {
         raiseCommit(to: index)
     }
 
-    /// Sends the peer whatever its state and window allow; called once per step.
-    mutating func replicate(toPeerAt place: Int) {
-        switch peers[place].state {
-        case .probe: sendProbe(toPeerAt: place)
-        case .replicate: while sendNext(toPeerAt: place) {}
+    /// Sends as much as the peer's state and in-flight window allow. Called once per step.
+    mutating func replicate(toPeerAt peerIndex: Int) {
+        switch peers[peerIndex].state {
+        case .probe: sendProbe(toPeerAt: peerIndex)
+        case .replicate: while sendNext(toPeerAt: peerIndex) {}
         case .loading, .snapshot: break
         }
     }
 
-    private mutating func sendProbe(toPeerAt place: Int) {
-        guard !peers[place].probeOutstanding else { return }
-        let next = peers[place].next
+    private mutating func sendProbe(toPeerAt peerIndex: Int) {
+        guard !peers[peerIndex].probeOutstanding else { return }
+        let next = peers[peerIndex].next
         guard next > log.base.index else {
-            // Only for a peer that answers heartbeats: a snapshot made for a dead one is stale when it comes back.
-            if peers[place].silentTicks < options.electionTimeoutTicks { startSnapshot(toPeerAt: place) }
+            // Send a snapshot only to a responsive peer. One made for a dead peer would be stale when the peer returns.
+            if peers[peerIndex].silentTicks < options.electionTimeoutTicks { startSnapshot(toPeerAt: peerIndex) }
             return
         }
-        // Entries ride along if the peer is likely to be there and they cost no disk read.
-        let carries = next >= log.firstInMemory && peers[place].silentTicks < options.electionTimeoutTicks
+        // Include entries in the probe if the peer is responsive and they are in memory.
+        let carries = next >= log.firstInMemory && peers[peerIndex].silentTicks < options.electionTimeoutTicks
         let entries =
             !carries
             ? []
-            : peers[place].hasNoRoom
+            : peers[peerIndex].hasNoRoom
                 ? essentialEntries(from: next) : log.entries(from: next, bytesMax: options.appendBytesMax)
-        sendAppend(toPeerAt: place, entries)
-        peers[place].probeOutstanding = true
-        peers[place].waitedTicks = 0
+        sendAppend(toPeerAt: peerIndex, entries)
+        peers[peerIndex].probeOutstanding = true
+        peers[peerIndex].waitedTicks = 0
     }
 
-    /// One more message of the pipeline; false when there is nothing to send or no room.
-    private mutating func sendNext(toPeerAt place: Int) -> Bool {
-        let next = peers[place].next
+    /// Sends the next pipelined message. Returns false if there is nothing to send or the window is full.
+    private mutating func sendNext(toPeerAt peerIndex: Int) -> Bool {
+        let next = peers[peerIndex].next
         if next > log.lastIndex {
-            // Followers that wait for their own clients' entries learn of the commit now, not at the next heartbeat.
-            if peers[place].toldCommit < commit { sendAppend(toPeerAt: place, []) }
+            // Send the commit index now instead of with the next heartbeat, because the follower's clients may be
+            // waiting.
+            if peers[peerIndex].toldCommit < commit { sendAppend(toPeerAt: peerIndex, []) }
             return false
         }
         guard next > log.base.index else {
-            startSnapshot(toPeerAt: place)
+            startSnapshot(toPeerAt: peerIndex)
             return false
         }
-        if peers[place].hasNoRoom { return sendEssential(toPeerAt: place) }
+        if peers[peerIndex].hasNoRoom { return sendEssential(toPeerAt: peerIndex) }
         guard let firstCost = log.costBytes(at: next) else {
             let bytesMax = min(options.appendBytesMax, options.inflightBytesMax)
-            guard !peers[place].inflight.isFull(for: bytesMax) else { return false }
-            peers[place].become(waitingFor: .loading)
-            outbox.append(.loadEntries(peer: peers[place].peer, from: next, bytesMax: bytesMax))
+            guard !peers[peerIndex].inflight.isFull(for: bytesMax) else { return false }
+            peers[peerIndex].become(waitingFor: .loading)
+            outbox.append(.loadEntries(peer: peers[peerIndex].peer, from: next, bytesMax: bytesMax))
             return false
         }
-        guard !peers[place].inflight.isFull(for: firstCost) else { return false }
-        let bytesMax = min(options.appendBytesMax, max(firstCost, peers[place].inflight.roomBytes))
-        sendPipelined(toPeerAt: place, log.entries(from: next, bytesMax: bytesMax))
+        guard !peers[peerIndex].inflight.isFull(for: firstCost) else { return false }
+        let bytesMax = min(options.appendBytesMax, max(firstCost, peers[peerIndex].inflight.roomBytes))
+        sendPipelined(toPeerAt: peerIndex, log.entries(from: next, bytesMax: bytesMax))
         return true
     }
 
-    /// A peer without room is sent what it takes all the same, and nothing that it would only refuse.
-    private mutating func sendEssential(toPeerAt place: Int) -> Bool {
-        let entries = essentialEntries(from: peers[place].next)
-        guard let first = entries.first, !peers[place].inflight.isFull(for: first.costBytes) else { return false }
-        sendPipelined(toPeerAt: place, entries)
+    /// Sends only essential entries to a peer that is rejecting all others.
+    private mutating func sendEssential(toPeerAt peerIndex: Int) -> Bool {
+        let entries = essentialEntries(from: peers[peerIndex].next)
+        guard let first = entries.first, !peers[peerIndex].inflight.isFull(for: first.costBytes) else { return false }
+        sendPipelined(toPeerAt: peerIndex, entries)
         return true
     }
 
     private func essentialEntries(from next: LogIndex) -> [Entry] {
-        // Whatever is not committed is in memory.
+        // Uncommitted entries are always in memory.
         guard next > commit, next >= log.firstInMemory, next <= log.lastIndex else { return [] }
         return Array(
             log.entries(from: next, bytesMax: options.appendBytesMax).prefix { isEssential($0, commit: commit) })
     }
 
-    mutating func sendPipelined(toPeerAt place: Int, _ entries: [Entry]) {
-        sendAppend(toPeerAt: place, entries)
+    mutating func sendPipelined(toPeerAt peerIndex: Int, _ entries: [Entry]) {
+        sendAppend(toPeerAt: peerIndex, entries)
         guard let last = entries.last else { return }
         var bytes = 0
         for entry in entries { bytes += entry.costBytes }
-        if peers[place].inflight.isEmpty { peers[place].waitedTicks = 0 }
-        peers[place].inflight.add(last: last.index, bytes: bytes)
-        peers[place].next = last.index.next
+        if peers[peerIndex].inflight.isEmpty { peers[peerIndex].waitedTicks = 0 }
+        peers[peerIndex].inflight.add(last: last.index, bytes: bytes)
+        peers[peerIndex].next = last.index.next
     }
 
-    private mutating func sendAppend(toPeerAt place: Int, _ entries: [Entry]) {
-        let before = peers[place].next.previous
+    private mutating func sendAppend(toPeerAt peerIndex: Int, _ entries: [Entry]) {
+        let before = peers[peerIndex].next.previous
         guard let beforeTerm = log.term(at: before) else {
             Invariant.broken(.logIsContiguous, "append after \(before), the log is \(log.base)…\(log.last)")
         }
@@ -154,81 +154,82 @@ extension RaftCore {
         Invariant.require(
             .logIsContiguous, RaftCore.isContiguous(request, termMax: term),
             "append of \(entries.count) entries does not follow \(request.previous)")
-        peers[place].toldCommit = commit
-        send(to: peers[place].peer, .append(request))
+        peers[peerIndex].toldCommit = commit
+        send(to: peers[peerIndex].peer, .append(request))
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     mutating func receiveHeartbeatReply(_ message: Message, _ reply: HeartbeatReply) {
-        guard let place = placeOfPeer(message.from), reply.round <= reads.round, hearPeer(at: place, message) else {
+        guard let peerIndex = placeOfPeer(message.from), reply.round <= reads.round, hearPeer(at: peerIndex, message)
+        else {
             return
         }
-        peers[place].confirmedRound = max(peers[place].confirmedRound, reply.round)
+        peers[peerIndex].confirmedRound = max(peers[peerIndex].confirmedRound, reply.round)
         if isLongEnough(promiseNanoseconds: reply.promiseNanoseconds) {
-            peers[place].promisedRound = max(peers[place].promisedRound, reply.round)
+            peers[peerIndex].promisedRound = max(peers[peerIndex].promisedRound, reply.round)
         }
-        peers[place].featureLevelMax = reply.featureLevelMax
-        peers[place].hasNoRoom = reply.hasNoRoom
-        peers[place].storageIsLow = reply.storageIsLow
+        peers[peerIndex].featureLevelMax = reply.featureLevelMax
+        peers[peerIndex].hasNoRoom = reply.hasNoRoom
+        peers[peerIndex].storageIsLow = reply.storageIsLow
         lease.checkNeeded = true
-        if reply.matched > peers[place].match { peerMatched(at: place, reply.matched) }
+        if reply.matched > peers[peerIndex].match { peerMatched(at: peerIndex, reply.matched) }
     }
 
     mutating func receiveAppendReply(_ message: Message, _ reply: AppendReply) {
-        guard let place = placeOfPeer(message.from), hearPeer(at: place, message) else { return }
+        guard let peerIndex = placeOfPeer(message.from), hearPeer(at: peerIndex, message) else { return }
         switch reply.result {
-        case .matched(let index): peerMatched(at: place, index)
+        case .matched(let index): peerMatched(at: peerIndex, index)
         case .conflict(let rejected, let hint, let lastIndex):
-            // Whoever asks for entries takes them; the next heartbeat's answer says otherwise if not.
-            peers[place].hasNoRoom = false
-            peerConflicts(at: place, rejected: rejected, hint: hint, lastIndex: lastIndex)
+            // Assume that a peer that asks for entries will accept them. If not, its next heartbeat response says so.
+            peers[peerIndex].hasNoRoom = false
+            peerConflicts(at: peerIndex, rejected: rejected, hint: hint, lastIndex: lastIndex)
         }
     }
 
-    private mutating func peerMatched(at place: Int, _ index: LogIndex) {
-        // A follower vouches for what it has of this leader, and for what is committed.
+    private mutating func peerMatched(at peerIndex: Int, _ index: LogIndex) {
+        // A follower acknowledges only entries from this leader and committed entries, so the leader must have them.
         guard index <= log.lastIndex else {
-            contradict(.followerIsAhead(committed: index), shownBy: peers[place].peer)
+            contradict(.followerIsAhead(committed: index), shownBy: peers[peerIndex].peer)
             return
         }
-        let answersProbe = index.next >= peers[place].next
-        if index > peers[place].match {
-            peers[place].match = index
+        let answersProbe = index.next >= peers[peerIndex].next
+        if index > peers[peerIndex].match {
+            peers[peerIndex].match = index
             commitCheckNeeded = true
         }
-        let overtaken = peers[place].next <= peers[place].match
-        if overtaken { peers[place].next = peers[place].match.next }
-        if peers[place].inflight.free(through: index) { peers[place].waitedTicks = 0 }
-        switch peers[place].state {
+        let overtaken = peers[peerIndex].next <= peers[peerIndex].match
+        if overtaken { peers[peerIndex].next = peers[peerIndex].match.next }
+        if peers[peerIndex].inflight.free(through: index) { peers[peerIndex].waitedTicks = 0 }
+        switch peers[peerIndex].state {
         case .probe:
-            if answersProbe { peers[place].becomeReplicate() }
+            if answersProbe { peers[peerIndex].becomeReplicate() }
         case .replicate:
             break
         case .loading:
-            // What is being loaded is no longer what the peer needs.
-            if overtaken { peers[place].becomeReplicate() }
+            // The peer no longer needs the entries that are being loaded.
+            if overtaken { peers[peerIndex].becomeReplicate() }
         case .snapshot:
-            // The peer got on by other means.
-            if peers[place].match >= log.base.index { peers[place].becomeReplicate() }
+            // The peer has caught up without the snapshot.
+            if peers[peerIndex].match >= log.base.index { peers[peerIndex].becomeReplicate() }
         }
     }
 
-    /// Skips a whole term per answer instead of one entry (catalogue bug 23).
-    private mutating func peerConflicts(at place: Int, rejected: LogIndex, hint: LogPosition, lastIndex: LogIndex) {
-        let progress = peers[place]
+    /// Moves `next` back by a whole term per conflict response instead of by one entry (catalogue bug 23).
+    private mutating func peerConflicts(at peerIndex: Int, rejected: LogIndex, hint: LogPosition, lastIndex: LogIndex) {
+        let progress = peers[peerIndex]
         switch progress.state {
         case .snapshot: return
         case .probe: guard rejected == progress.next.previous else { return }
         case .replicate, .loading: break
         }
-        // Old news: the peer has since confirmed this place.
+        // Ignore a stale response: the peer has since acknowledged this index.
         guard rejected > progress.match, rejected <= log.lastIndex.next else { return }
         let bound = min(rejected.previous, lastIndex)
         var next = min(hint.index, rejected)
         if let ours = log.lastPosition(notAbove: bound, termAtMost: hint.term) {
             next = ours.term == hint.term ? ours.index.next : min(ours.index.next, next)
         }
-        peers[place].becomeProbe(next: max(next, LogIndex(1)))
+        peers[peerIndex].becomeProbe(next: max(next, LogIndex(1)))
     }
 }

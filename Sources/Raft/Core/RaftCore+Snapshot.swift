@@ -1,28 +1,27 @@
-/// Catching up a peer from below the in-memory tail (disk reads, snapshots), and what an installed snapshot or a
-/// compaction does to the own log.
+/// Catches up peers that are behind the in-memory tail, using disk reads or snapshots, and updates the local log after
+/// a snapshot installation or compaction.
 ///
-/// This code must never move a state machine backwards (catalogue bugs 55, 56), or keep entries behind a snapshot that
-/// does not match them (bug 30, invariant 14).
+/// The state machine must never move backwards (catalogue bugs 55, 56). Entries after a snapshot are kept only if the
+/// log matches the snapshot (bug 30, invariant 14).
 extension RaftCore {
     // MARK: Leader
 
-    mutating func startSnapshot(toPeerAt place: Int) {
-        // Not for one that leaves: it would cost more than knowing of its removal is worth.
-        guard peers[place].departure == nil else { return }
-        peers[place].become(waitingFor: .snapshot)
-        outbox.append(.sendSnapshot(peer: peers[place].peer))
+    mutating func startSnapshot(toPeerAt peerIndex: Int) {
+        // A snapshot is too expensive just to notify a departing peer of its removal.
+        guard peers[peerIndex].departure == nil else { return }
+        peers[peerIndex].become(waitingFor: .snapshot)
+        outbox.append(.sendSnapshot(peer: peers[peerIndex].peer))
     }
 
     mutating func entriesLoaded(peer: NodeID, from: LogIndex, entries: [Entry]?) {
-        guard role == .leader, let place = placeOfPeer(peer), peers[place].state == .loading,
-            peers[place].next == from
+        guard role == .leader, let peerIndex = placeOfPeer(peer), peers[peerIndex].state == .loading,
+            peers[peerIndex].next == from
         else { return }
         guard let entries, let last = entries.last else {
-            startSnapshot(toPeerAt: place)
+            startSnapshot(toPeerAt: peerIndex)
             return
         }
-        // Compaction may have passed by, or the answer may be to a question of an earlier leadership: then the log
-        // that was read is not the log of now.
+        // The loaded entries may be stale, because of a compaction or because they were requested in an earlier term.
         let before = from.previous
         guard let beforeTerm = log.term(at: before), log.matches(last.position),
             RaftCore.isContiguous(
@@ -30,30 +29,30 @@ extension RaftCore {
                     previous: LogPosition(index: before, term: beforeTerm), entries: entries, commit: commit),
                 termMax: term)
         else {
-            peers[place].becomeProbe(next: from)
+            peers[peerIndex].becomeProbe(next: from)
             return
         }
-        peers[place].state = .replicate
-        sendPipelined(toPeerAt: place, entries)
+        peers[peerIndex].state = .replicate
+        sendPipelined(toPeerAt: peerIndex, entries)
     }
 
     mutating func snapshotSent(peer: NodeID, position: LogPosition?) {
-        guard role == .leader, let place = placeOfPeer(peer), peers[place].state == .snapshot else { return }
+        guard role == .leader, let peerIndex = placeOfPeer(peer), peers[peerIndex].state == .snapshot else { return }
         guard let position, position.index <= commit else {
-            // Tried again by the probe after next heartbeat's time.
-            peers[place].becomeProbe(next: peers[place].next)
-            peers[place].probeOutstanding = true
+            // The probe retries after the next heartbeat interval.
+            peers[peerIndex].becomeProbe(next: peers[peerIndex].next)
+            peers[peerIndex].probeOutstanding = true
             return
         }
-        // What it now holds was applied here, hence committed, hence equal to this log.
-        if position.index > peers[place].match {
-            peers[place].match = position.index
+        // The snapshot contains only applied entries, which are committed and therefore match this log.
+        if position.index > peers[peerIndex].match {
+            peers[peerIndex].match = position.index
             commitCheckNeeded = true
         }
-        peers[place].becomeProbe(next: peers[place].match.next)
+        peers[peerIndex].becomeProbe(next: peers[peerIndex].match.next)
     }
 
-    // MARK: Own log
+    // MARK: Local log
 
     mutating func snapshotInstalled(_ position: LogPosition, _ installed: LoggedConfiguration?) {
         guard position.index > applied else { return }
@@ -64,9 +63,9 @@ extension RaftCore {
             Invariant.require(
                 .snapshotMatchesOrReplaces,
                 position.index > commit && role != .leader && !log.matches(position),
-                "snapshot at \(position) contradicts what is committed (\(commit)) at a \(role)")
-            // Votes asked for with the log that goes now must not count for the one that comes; and the snapshot may
-            // be of a later term than any this node has heard of.
+                "snapshot at \(position) conflicts with the committed log (\(commit)) on a \(role)")
+            // Votes requested with the discarded log must not count for the new one. The snapshot may also have a
+            // higher term than this node has seen.
             if role != .follower || position.term > term {
                 becomeFollower(term: max(term, position.term), leader: nil)
             }
@@ -88,7 +87,7 @@ extension RaftCore {
         Invariant.require(
             .logIsContiguous, through.index <= applied, "compaction through \(through), applied \(applied)")
         log.compact(through: through)
-        // Replaced by a durable checkpoint, whatever became of the log writes for it.
+        // A durable checkpoint covers these entries, even if their log writes never completed.
         durableIndex = max(durableIndex, through.index)
     }
 }

@@ -1,14 +1,14 @@
-// Handing over leadership (thesis §3.10): on request, to a voter of higher priority, or because this node is no good
-// as a leader any more.
+// Leadership transfer (thesis §3.10): on request, to a voter with higher priority, or because this node can no longer
+// lead effectively.
 //
-// This code owns the transfer under way, its deadline (catalogue bug 40), and how often this node tries by itself. It
-// must never take a proposal that the next leader might not have, or serve a read by lease in a term in which it told
-// another node to stand (bug 47).
+// Every transfer has a deadline (catalogue bug 40), and automatic attempts are rate limited. The leader must not accept
+// proposals during a transfer, or serve reads under the leader lease in a term in which it started one (bug 47).
 
+/// A leadership transfer in progress.
 package struct Transfer: Hashable, Sendable {
     package var target: NodeID
     var deadlineTicks: UInt64
-    /// The target has the whole log and was told to stand.
+    /// Whether the target has the complete log and has been sent TimeoutNow.
     package var isTold = false
 }
 
@@ -26,7 +26,7 @@ extension RaftCore {
         startTransfer(to: target)
     }
 
-    /// Begins to hand over; false when there is nobody suitable, or a transfer is under way already.
+    /// Starts a transfer. Returns false if there is no suitable target or a transfer is already in progress.
     @discardableResult
     mutating func startTransfer(to wanted: NodeID?) -> Bool {
         guard transfer == nil, let target = wanted ?? fittestVoter(), target != nodeID,
@@ -38,19 +38,20 @@ extension RaftCore {
         return true
     }
 
-    /// The voter that could take over soonest: one that did not fail to before, then the highest match, then priority,
-    /// then the lowest id. A voter short of disk space would decline, so it is not asked while there is no need to leave.
+    /// Returns the best transfer target, by fewest failed transfers, then highest match index, then highest priority,
+    /// then lowest id. Voters with low disk space would decline, so they are considered only if this node is no longer
+    /// a voter.
     private func fittestVoter() -> NodeID? {
         var best: Int?
-        for place in peers.indices {
-            guard configuration.voters.contains(peers[place].peer), !isSilent(peerAt: place),
-                !peers[place].storageIsLow || !standing.isVoter
+        for peerIndex in peers.indices {
+            guard configuration.voters.contains(peers[peerIndex].peer), !isSilent(peerAt: peerIndex),
+                !peers[peerIndex].storageIsLow || !standing.isVoter
             else { continue }
             guard let other = best else {
-                best = place
+                best = peerIndex
                 continue
             }
-            if isFitter(peers[place], than: peers[other]) { best = place }
+            if isFitter(peers[peerIndex], than: peers[other]) { best = peerIndex }
         }
         return best.map { peers[$0].peer }
     }
@@ -61,42 +62,43 @@ extension RaftCore {
         return configuration.priority(of: one.peer) > configuration.priority(of: other.peer)
     }
 
-    /// Tells the target to stand as soon as it has everything; once per step. Nothing is appended meanwhile.
+    /// Sends TimeoutNow once the target has the complete log, which does not grow during a transfer. Called once per
+    /// step.
     mutating func advanceTransfer() {
-        guard let under = transfer, !under.isTold, let place = placeOfPeer(under.target),
-            peers[place].match == log.lastIndex
+        guard let current = transfer, !current.isTold, let peerIndex = placeOfPeer(current.target),
+            peers[peerIndex].match == log.lastIndex
         else { return }
         transfer?.isTold = true
-        send(to: under.target, .timeoutNow)
+        send(to: current.target, .timeoutNow)
     }
 
-    /// The message may be lost, so it goes with every heartbeat.
+    /// Resends TimeoutNow with every heartbeat, because it may have been lost.
     mutating func remindTransferTarget() {
-        guard let under = transfer, under.isTold else { return }
-        send(to: under.target, .timeoutNow)
+        guard let current = transfer, current.isTold else { return }
+        send(to: current.target, .timeoutNow)
     }
 
-    /// Gives up at the deadline: proposals are taken again. The target may still stand, if its message was only slow;
-    /// that is why the lease does not come back in this term.
+    /// Aborts the transfer at its deadline and resumes accepting proposals. A delayed TimeoutNow may still make the
+    /// target campaign, so the leader lease stays disabled for the rest of the term.
     mutating func tickTransfer() {
-        guard let under = transfer, nowTicks >= under.deadlineTicks else { return }
+        guard let current = transfer, nowTicks >= current.deadlineTicks else { return }
         transfer = nil
         handoverFailures = min(handoverFailures + 1, 6)
-        if let place = placeOfPeer(under.target) { peers[place].failedTransfers += 1 }
+        if let peerIndex = placeOfPeer(current.target) { peers[peerIndex].failedTransfers += 1 }
         if !standing.isVoter { becomeFollower(term: term, leader: nil) }
     }
 
-    // MARK: By itself
+    // MARK: Automatic transfer
 
-    /// Every try costs up to an election timeout without proposals. Hence the pause between two, and its doubling: the
-    /// one that is preferred may itself not want to lead.
+    /// Starts a transfer if disk space is low, apply is stalled or a preferred voter is ready. Each attempt can block
+    /// proposals for an election timeout and the target may decline, so attempts back off exponentially.
     mutating func tickHandover() {
         applyStalledTicks = applied == commit ? 0 : applyStalledTicks + 1
         if nowTicks % UInt64(options.heartbeatTicks) == 0 {
             lastIndexBefore = lastIndexLately
             lastIndexLately = log.lastIndex
         }
-        if standing.hasLowerPriority { for place in peers.indices { observeSteadiness(at: place) } }
+        if standing.hasLowerPriority { for peerIndex in peers.indices { observeSteadiness(at: peerIndex) } }
         guard transfer == nil, nowTicks >= nextHandoverTicks else { return }
         var wanted: NodeID?
         if !storageIsLow && applyStalledTicks < 4 * options.electionTimeoutTicks {
@@ -107,22 +109,23 @@ extension RaftCore {
         nextHandoverTicks = nowTicks + UInt64(4 * options.electionTimeoutTicks) << UInt64(handoverFailures)
     }
 
-    /// Level within one heartbeat: under load nobody is ever level with the very end.
-    private mutating func observeSteadiness(at place: Int) {
-        let isLevel = peers[place].match >= lastIndexBefore && !isSilent(peerAt: place)
-        peers[place].steadyTicks = isLevel ? peers[place].steadyTicks + 1 : 0
+    /// Counts the ticks for which the peer has been within one heartbeat of the end of the log. Under load, no peer
+    /// ever matches the very last entry.
+    private mutating func observeSteadiness(at peerIndex: Int) {
+        let isLevel = peers[peerIndex].match >= lastIndexBefore && !isSilent(peerAt: peerIndex)
+        peers[peerIndex].steadyTicks = isLevel ? peers[peerIndex].steadyTicks + 1 : 0
     }
 
-    /// The voter of the highest priority above this node's own that has been steady for an election timeout.
+    /// Returns the highest-priority voter that outranks this node and has kept up for an election timeout.
     private func preferredVoter() -> NodeID? {
         guard standing.hasLowerPriority, !configuration.isJoint else { return nil }
         var best: NodeID?
         var bestPriority = configuration.priority(of: nodeID)
-        for place in peers.indices where peers[place].steadyTicks >= options.electionTimeoutTicks {
-            guard configuration.voters.contains(peers[place].peer) else { continue }
-            let priority = configuration.priority(of: peers[place].peer)
+        for peerIndex in peers.indices where peers[peerIndex].steadyTicks >= options.electionTimeoutTicks {
+            guard configuration.voters.contains(peers[peerIndex].peer) else { continue }
+            let priority = configuration.priority(of: peers[peerIndex].peer)
             if priority > bestPriority {
-                best = peers[place].peer
+                best = peers[peerIndex].peer
                 bestPriority = priority
             }
         }
@@ -131,8 +134,8 @@ extension RaftCore {
 
     // MARK: The target
 
-    /// Stands at once, without asking first whether it could win: the leader itself wants it. A node short of disk
-    /// space declines, because it would have to refuse every proposal.
+    /// Campaigns immediately, skipping PreVote because the leader requested the election. A node with low disk space
+    /// declines, because it would have to reject every proposal.
     mutating func receiveTimeoutNow(_ message: Message) {
         guard message.term == term, role == .follower, leader == message.from, isPromotable, !storageIsLow else {
             return

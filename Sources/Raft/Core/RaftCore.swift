@@ -1,21 +1,21 @@
-/// Raft (Ongaro's dissertation, 2014) as a pure function of its inputs: `step` takes what happened and says what to do.
+/// The Raft protocol (Ongaro's thesis, 2014) as a deterministic state machine: `step` takes inputs and returns effects.
 ///
-/// This code owns all consensus state of one node, by value. It must never do I/O, read a clock, wait, log, or iterate
-/// over a hashed collection; time comes as ticks, chance from the seed, storage as messages.
+/// This value holds all consensus state of one node. It must never do I/O, read a clock, block, log, or iterate over a
+/// hashed collection. Time arrives as ticks, randomness comes from the seed, and storage is accessed through effects.
 ///
-/// Within one call every input is handled first; then `finish` commits, starts read rounds, sends appends and asks for
-/// at most one durable write. Feeding many inputs at once therefore makes one write and one broadcast of them.
+/// A step first handles all its inputs. Then `finish` commits, starts read rounds, sends appends and requests at most
+/// one durable write. Passing many inputs at once therefore batches them into one write and one broadcast.
 ///
-/// What is marked `package` is read by the model checker. Only this module writes it.
+/// `package` members are read by the model checker. Only this module modifies them.
 public struct RaftCore: Sendable {
     public let nodeID: NodeID
     public let options: CoreOptions
-    /// The configuration in force is the newest in the log, whether committed or not.
+    /// The active configuration, which is the newest in the log whether or not it is committed.
     public internal(set) var configuration: Configuration
     package internal(set) var history: ConfigurationHistory
     package internal(set) var standing = OwnStanding()
 
-    // Persistent state (paper figure 2). `hardState.commit` is the hint last handed to storage, not the commit index.
+    // Persistent state (paper figure 2). `hardState.commit` is the last persisted hint, not the current commit index.
     package internal(set) var hardState: HardState
     package internal(set) var log: LogTail
 
@@ -24,9 +24,9 @@ public struct RaftCore: Sendable {
     package internal(set) var leader: NodeID?
     package internal(set) var commit: LogIndex
     package internal(set) var applied: LogIndex
-    /// Highest index handed out in `Effect.apply`.
+    /// The highest index emitted in an `Effect.apply`.
     package internal(set) var applyIssued: LogIndex
-    /// Highest index known to be on this node's disk, with the entry the log has now.
+    /// The highest index through which the current log is known to be durable on this node.
     package internal(set) var durableIndex: LogIndex
 
     // Time, in ticks.
@@ -40,24 +40,26 @@ public struct RaftCore: Sendable {
     // Storage.
     package internal(set) var nextSequence: UInt64 = 1
     package internal(set) var durableSequence: UInt64 = 0
-    /// The write that carries the newest term and vote; messages of this term wait for it (invariants 3 and 9).
+    /// The sequence number of the write with the newest term and vote. Outgoing messages wait for it (invariants 3 and
+    /// 9).
     package internal(set) var hardStateSequence: UInt64 = 0
     var staged = StagedWrite()
     package internal(set) var pendingWrites: [PendingWrite] = []
     package internal(set) var held: [HeldMessage] = []
 
     // Follower.
-    /// Highest index known to equal the leader's log, this term.
+    /// The highest index known to match the leader's log in this term.
     package internal(set) var verified: LogIndex = .zero
-    /// Highest index acknowledged to the leader, this term.
+    /// The highest index acknowledged to the leader in this term.
     package internal(set) var acknowledged: LogIndex = .zero
-    /// Entries were left unaccepted because apply is behind or the disk is full; the leader is told when there is room.
+    /// Whether entries were rejected because apply is lagging or the disk is full. The follower requests them again
+    /// when it has capacity.
     package internal(set) var refusedForSpace = false
     package internal(set) var storageIsLow = false
-    /// What is left of `graceEntriesMax` since the disk became low.
+    /// How many of the `graceEntriesMax` entries remain since disk space became low.
     package internal(set) var graceEntries = 0
 
-    /// This process began with an empty directory and has had no part in founding a cluster since.
+    /// Whether this process started with an empty data directory and has not voted or campaigned since.
     var isFresh = false
 
     // Candidate.
@@ -65,19 +67,19 @@ public struct RaftCore: Sendable {
     package internal(set) var refused: [NodeID] = []
 
     // Leader.
-    /// The term this node won. Entries are stamped with it and nothing else (catalogue bug 5).
+    /// The term that this node won. New entries always get this term (catalogue bug 5).
     package internal(set) var leaderTerm: Term = .zero
     package internal(set) var peers: [Progress] = []
     package internal(set) var commitCheckNeeded = false
-    /// Forwarded proposals taken up in this term, by origin.
+    /// The forwarded proposals seen in this term, by origin.
     package internal(set) var seenProposals: [SeenProposals] = []
     package internal(set) var transfer: Transfer?
-    /// Not before this tick does this node hand over by itself again.
+    /// The earliest tick for the next automatic leadership transfer.
     var nextHandoverTicks: UInt64 = 0
     var handoverFailures = 0
-    /// Ticks for which committed entries have been waiting without one being applied.
+    /// The number of ticks for which committed entries have been waiting without any being applied.
     var applyStalledTicks = 0
-    /// End of the log a heartbeat ago, and at the last one.
+    /// The last log index at the previous heartbeat and at the latest one.
     var lastIndexBefore: LogIndex = .zero
     var lastIndexLately: LogIndex = .zero
 
@@ -90,12 +92,14 @@ public struct RaftCore: Sendable {
     var reportedConfiguration: Configuration?
     var removalIsReported = false
 
+    /// Creates a follower from the state recovered from disk.
+    ///
     /// - Parameters:
-    ///   - configuration: what the cluster was founded with, unless `recovered` knows better; `none` for a node that
-    ///     is yet to hear of its cluster.
-    ///   - seed: for election jitter and for naming read requests. It must differ between any two starts of a node:
-    ///     otherwise a late answer to the previous process could be taken for an answer to this one.
-    ///   - recovered: what the disk holds. It must be whole (invariants 3, 4, 5); a log that is not stops the process.
+    ///   - configuration: the initial configuration, used if `recovered` has none. Pass `none` for a node that is
+    ///     waiting to join a cluster.
+    ///   - seed: seeds election jitter and read request contexts. It must differ on every start of a node, or a late
+    ///     response to the previous process could be mistaken for a response to this one.
+    ///   - recovered: the state on disk. The process stops if it is inconsistent (invariants 3, 4, 5).
     public init(
         options: CoreOptions, nodeID: NodeID, configuration: Configuration, seed: UInt64, recovered: RecoveredState
     ) {
@@ -110,7 +114,7 @@ public struct RaftCore: Sendable {
             base: recovered.base, runs: recovered.termRuns, lastIndex: recovered.lastIndex, tail: recovered.tail)
         applied = recovered.applied
         applyIssued = recovered.applied
-        // The hint may be older than what was applied; it never reaches beyond the log it was written with.
+        // The persisted commit index may lag behind the applied index, and cannot exceed the log it was written with.
         commit = max(recovered.applied, min(recovered.hardState.commit, recovered.lastIndex))
         durableIndex = recovered.lastIndex
         isFresh = options.foundsUnanimously && recovered.hardState.term == .zero && recovered.lastIndex == .zero
@@ -123,8 +127,9 @@ public struct RaftCore: Sendable {
             .logIsContiguous, log.firstInMemory <= applied.next,
             "the tail starts at \(log.firstInMemory), after unapplied entries (applied \(applied))")
         if hardState.term < recovered.base.term {
-            // A snapshot of a later term was installed, and the crash came before that term was written. Nothing was
-            // ever said in it, so taking it up without a vote is safe. (Entries of a later term are another matter.)
+            // The node crashed after installing a snapshot of a later term but before persisting that term. It sent
+            // nothing in that term, so adopting it without a vote is safe. This does not apply to log entries of a
+            // later term.
             hardState.term = recovered.base.term
             hardState.vote = nil
             stageHardState()
@@ -139,7 +144,7 @@ public struct RaftCore: Sendable {
         checkInvariants()
     }
 
-    /// Handles one input; appends what is to be done to `effects`, in order.
+    /// Handles one input and appends the resulting actions to `effects`, in order.
     public mutating func step(_ input: Input, into effects: inout [Effect]) {
         handle(input)
         finish(into: &effects)
@@ -181,7 +186,7 @@ public struct RaftCore: Sendable {
         outbox.removeAll(keepingCapacity: true)
     }
 
-    /// The leader's part of every step. Each stage may end the leadership.
+    /// Runs the leader's part of a step. The node may step down partway through.
     private mutating func lead() {
         if commitCheckNeeded { advanceLeaderCommit() }
         advanceMembership()
@@ -202,11 +207,11 @@ public struct RaftCore: Sendable {
             configurationIsNews = false
             if reportedConfiguration != configuration {
                 reportedConfiguration = configuration
-                // First of all, so that the messages of this step find their addresses.
+                // Emit this first, so that the transport knows the addresses for this step's messages.
                 outbox.insert(.configurationChanged(configuration), at: 0)
             }
         }
-        // A leader that was removed hands over first.
+        // A removed leader transfers leadership before reporting its removal.
         if standing.isRemoved && !removalIsReported && role != .leader {
             removalIsReported = true
             outbox.append(.removedFromCluster)
@@ -219,14 +224,14 @@ public struct RaftCore: Sendable {
         tickReads()
     }
 
-    // MARK: Small shared pieces
+    // MARK: Shared helpers
 
     var term: Term { hardState.term }
 
-    /// The newest term and vote are on this node's disk.
+    /// Whether the newest term and vote are on this node's disk.
     public var isTermDurable: Bool { hardStateSequence <= durableSequence }
 
-    /// Raises the commit index. Nothing lowers it (invariant 5).
+    /// Advances the commit index, which never decreases (invariant 5).
     mutating func raiseCommit(to index: LogIndex) {
         guard index > commit else { return }
         Invariant.require(.appliedCommitLastOrder, index <= log.lastIndex, "commit \(index) beyond \(log.last)")
@@ -236,12 +241,12 @@ public struct RaftCore: Sendable {
         }
     }
 
-    /// Hands out what is committed and on this node's own disk. Waiting for the own disk keeps "applied ≤ log" true
-    /// across a crash, so that a restart never finds a state machine ahead of its log. It waits for the term as well, lest
-    /// after a restart a leader of an earlier one is taken for proof of a lost disk (`Contradiction`):
-    ///  1. n1 of five leads term 1 and leaves entry 5 on itself and n2. n5 leads term 2 without it, and is cut off.
-    ///  2. n1 leads term 3 and commits entry 5. n2 applies it, and is killed before term 3 is on its disk.
-    ///  3. n2 comes back in term 1 and hears n5, which rightly has another entry 5 in term 2.
+    /// Emits the entries that are committed and locally durable for applying. Waiting for the local write ensures that
+    /// the state machine is never ahead of the log after a crash. The term must be durable too. Otherwise, after a
+    /// restart, a leader of an earlier term could be mistaken for `RollbackEvidence`:
+    ///  1. n1 of five leads term 1 and replicates entry 5 to n2. n5 leads term 2 without it and is partitioned.
+    ///  2. n1 leads term 3 and commits entry 5. n2 applies it and is killed before term 3 is on its disk.
+    ///  3. n2 restarts in term 1 and hears from n5, which legitimately has a different entry 5 in term 2.
     private mutating func issueApply() {
         guard isTermDurable else { return }
         let through = min(commit, durableIndex)
@@ -253,7 +258,8 @@ public struct RaftCore: Sendable {
     private mutating func applyCompleted(_ index: LogIndex) {
         guard index > applied else { return }
         Invariant.require(
-            .appliedCommitLastOrder, index <= applyIssued, "applied \(index), but only \(applyIssued) was asked for")
+            .appliedCommitLastOrder, index <= applyIssued,
+            "applied \(index), but entries were issued only through \(applyIssued)")
         applied = index
         applyStalledTicks = 0
         history.prune(through: index)
@@ -267,7 +273,8 @@ public struct RaftCore: Sendable {
         askForRefusedEntries()
     }
 
-    /// The deadline is drawn from [T, 2T), and T later for each reason why another voter would make the better leader.
+    /// Picks a random election timeout from [T, 2T). Lower priority and low disk space each add T, so that a more
+    /// suitable voter campaigns first.
     mutating func drawElectionDeadline() {
         electionDeadlineTicks = options.electionTimeoutTicks + random.next(below: options.electionTimeoutTicks)
         if standing.hasLowerPriority { electionDeadlineTicks += options.electionTimeoutTicks }
@@ -275,12 +282,12 @@ public struct RaftCore: Sendable {
     }
 
     func placeOfPeer(_ node: NodeID) -> Int? {
-        for place in peers.indices where peers[place].peer == node { return place }
+        for peerIndex in peers.indices where peers[peerIndex].peer == node { return peerIndex }
         return nil
     }
 }
 
-/// What observers were last told.
+/// The state last reported to observers.
 struct ReportedState: Hashable, Sendable {
     var role: Role
     var term: Term

@@ -1,7 +1,7 @@
-// What a node knows of its own past when it starts: the input of `RaftCore.init`.
+// The state that a node recovers from disk at startup and passes to `RaftCore.init`.
 
-/// A stretch of the log whose entries all have `term`; it begins at `first` and ends before the next run.
-/// The whole log as runs is tiny, so the core knows the term of every index without reading the disk.
+/// A range of log entries with the same `term`, from `first` up to the next run. The runs of a whole log are small, so
+/// the core knows the term of every index without reading the disk.
 public struct TermRun: Hashable, Sendable {
     public var term: Term
     public var first: LogIndex
@@ -11,7 +11,7 @@ public struct TermRun: Hashable, Sendable {
     }
 }
 
-/// A configuration and the index of the entry that brought it; index zero is what the cluster was founded with.
+/// A configuration and the index of its log entry. Index zero denotes the initial configuration.
 public struct LoggedConfiguration: Hashable, Sendable {
     public var index: LogIndex
     public var configuration: Configuration
@@ -22,20 +22,21 @@ public struct LoggedConfiguration: Hashable, Sendable {
     public static let none = LoggedConfiguration(index: .zero, configuration: .none)
 }
 
+/// The durable state from which a `RaftCore` starts.
 public struct RecoveredState: Hashable, Sendable {
     public var hardState: HardState
-    /// The log starts after this position: everything at or before it is only in the state machine's checkpoint.
+    /// The log starts after this position. Earlier entries exist only in the state machine's checkpoint.
     public var base: LogPosition
     /// Runs of the log from `base.index + 1` to `lastIndex`, ascending; empty for an empty log.
     public var termRuns: [TermRun]
     public var lastIndex: LogIndex
-    /// The end of the log, kept in memory: contiguous, ends at `lastIndex`, contains at least everything after
+    /// The contiguous entries to keep in memory. They end at `lastIndex` and include at least all entries after
     /// `applied`.
     public var tail: [Entry]
-    /// What the state machine had applied durably.
+    /// The last index that the state machine has durably applied.
     public var applied: LogIndex
-    /// The configuration as of `applied`, from the state machine (or the founding one). Later ones are in `tail`.
-    /// nil: the one given to `RaftCore.init`.
+    /// The configuration at `applied`, taken from the state machine or the initial members. Later ones are in `tail`.
+    /// If nil, the configuration passed to `RaftCore.init` is used.
     public var configuration: LoggedConfiguration?
 
     public init(

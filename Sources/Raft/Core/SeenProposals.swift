@@ -1,9 +1,9 @@
-/// Which forwarded proposals of one node a leader has already taken up in its term, so that a message the network
-/// delivers twice does not put a command into the log twice (catalogue bug 70).
+/// Deduplicates the proposals that one node forwarded to the leader in this term, so that a duplicated message does not
+/// append a command twice (catalogue bug 70).
 ///
-/// Relies on two promises: a nonce grows with every proposal, and by more than a window with every run of its node; and
-/// a leader takes up only what was forwarded to it in its own term. This code owns a window of `windowCount` proposals.
-/// It must never call something new that it cannot tell from a repetition; what lies before the window counts as seen.
+/// It is a sliding window of `windowCount` nonces, and nonces older than the window count as seen. It relies on two
+/// guarantees: nonces increase with every proposal and by more than a window with every restart, and a leader accepts
+/// only proposals forwarded in its own term.
 package struct SeenProposals: Hashable, Sendable {
     static let windowCount: UInt64 = 16_384
 
@@ -13,7 +13,7 @@ package struct SeenProposals: Hashable, Sendable {
 
     init(origin: NodeID) { self.origin = origin }
 
-    /// Marks `nonce`; false when it may have been marked before.
+    /// Records `nonce`. Returns false if it may have been recorded before.
     package mutating func insert(_ nonce: UInt64) -> Bool {
         if nonce > highest {
             clear(after: highest, through: nonce)
@@ -30,7 +30,7 @@ package struct SeenProposals: Hashable, Sendable {
 
     private mutating func clear(after low: UInt64, through high: UInt64) {
         if high - low >= Self.windowCount {
-            for place in bits.indices { bits[place] = 0 }
+            for wordIndex in bits.indices { bits[wordIndex] = 0 }
             return
         }
         for number in (low + 1)...high {

@@ -1,5 +1,5 @@
-/// The core's only source of chance: Steele, Lea and Flood's SplitMix64 (OOPSLA 2014), seeded from outside, so that one
-/// seed gives one run. Good enough to spread election timeouts; must never be used for secrets.
+/// The core's only source of randomness: SplitMix64 (Steele, Lea and Flood, OOPSLA 2014). The caller supplies the seed,
+/// so runs are reproducible. It is adequate for election jitter but must never be used for secrets.
 public struct SplitMix64: RandomNumberGenerator, Hashable, Sendable {
     private var state: UInt64
 

@@ -1,9 +1,8 @@
-// The plain values of consensus: node ids, terms, log positions, entries, hard state.
+// The basic Raft value types: node ids, terms, log positions, entries and hard state.
 //
-// This code owns the vocabulary that every other room of Raft uses. It must never do I/O, read a clock, or look inside
-// a payload.
+// All other Raft modules use them. They must never do I/O, read a clock or interpret a payload.
 
-/// Identity of a node, unique for ever within a cluster; an id is never reused after its data directory is gone.
+/// Identifies a node within a cluster. An id is never reused, even after its data directory is lost.
 public struct NodeID: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible {
     public var rawValue: UInt64
     public init(rawValue: UInt64) { self.rawValue = rawValue }
@@ -33,14 +32,14 @@ public struct LogIndex: RawRepresentable, Hashable, Comparable, Sendable, Custom
     public var next: LogIndex { LogIndex(rawValue + 1) }
     /// The index before this one; zero stays zero.
     public var previous: LogIndex { LogIndex(rawValue == 0 ? 0 : rawValue - 1) }
-    /// `count` positions further.
+    /// Returns the index `count` entries after this one.
     public func advanced(by count: Int) -> LogIndex { LogIndex(rawValue + UInt64(count)) }
     /// Number of positions from `other` up to this one; `other` must not be greater.
     public func distance(from other: LogIndex) -> Int { Int(rawValue - other.rawValue) }
     public var description: String { "i\(rawValue)" }
 }
 
-/// An index together with the term of the entry that stands there: the unit of log matching (paper §5.3).
+/// The index and term of a log entry, which identify it for log matching (paper §5.3).
 public struct LogPosition: Hashable, Sendable, CustomStringConvertible {
     public var index: LogIndex
     public var term: Term
@@ -57,9 +56,9 @@ public struct LogPosition: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// Names one proposal for ever, so that the node that made it recognises its entry when it is applied.
-/// `nonce` grows: its upper bits with every run of `origin`'s process, the lower ones with every proposal of that run.
-/// Zero in both means "nobody waits for this".
+/// Uniquely identifies a proposal, so that the proposing node recognizes the entry when it is applied. The upper bits
+/// of `nonce` increase with each start of the `origin` process, and the lower bits with each proposal. An all-zero id
+/// means that no client is waiting for the entry.
 public struct ProposalID: Hashable, Sendable, CustomStringConvertible {
     public var origin: NodeID
     public var nonce: UInt64
@@ -75,13 +74,13 @@ public struct ProposalID: Hashable, Sendable, CustomStringConvertible {
 public enum EntryKind: UInt8, Sendable, CaseIterable {
     /// The empty entry a leader commits first in its term (thesis §6.4).
     case noop = 0
-    /// A state-machine command; consensus never looks inside.
+    /// A state machine command. Raft treats it as opaque bytes.
     case command = 1
     /// A cluster configuration (`Configuration.encode`).
     case configuration = 2
 }
 
-/// One log entry. `payload` is exactly what goes to disk and over the wire: compressed once, at proposal.
+/// One log entry. `payload` is compressed once when proposed, and is written to disk and sent to peers unchanged.
 public struct Entry: Hashable, Sendable {
     public var index: LogIndex
     public var term: Term
@@ -97,19 +96,19 @@ public struct Entry: Hashable, Sendable {
         self.payload = payload
     }
     public var position: LogPosition { LogPosition(index: index, term: term) }
-    /// Bytes this entry counts for in every window and limit: its payload and a flat 48 for the fixed fields.
+    /// The size of this entry for all windows and limits: the payload plus 48 bytes for the fixed fields.
     public var costBytes: Int { payload.count + 48 }
 }
 
 /// What a proposal asks the leader to append. Raw values are part of the wire format.
 public enum ProposalKind: UInt8, Sendable, CaseIterable {
-    /// The payload becomes an entry of kind `command`, as it is.
+    /// The payload becomes a `command` entry unchanged.
     case command = 0
-    /// The payload is a `MembershipChange`; the leader turns it into the configuration that follows from its own.
+    /// The payload is a `MembershipChange`, which the leader applies to its configuration to produce the entry.
     case membershipChange = 1
 }
 
-/// Something on its way into the log: made by `id.origin`, appended by whoever leads.
+/// A request from node `id.origin` for the leader to append an entry.
 public struct Proposal: Hashable, Sendable {
     public var id: ProposalID
     public var kind: ProposalKind
@@ -122,8 +121,8 @@ public struct Proposal: Hashable, Sendable {
     public var costBytes: Int { payload.count + 48 }
 }
 
-/// What must be durable before any message that depends on it leaves (paper figure 2, "persistent state").
-/// `commit` is a hint that speeds up restart; it may lag behind the true commit index.
+/// The state that must be durable before any message that depends on it is sent (paper figure 2, "persistent state").
+/// `commit` is a hint that speeds up restarts and may lag behind the actual commit index.
 public struct HardState: Hashable, Sendable {
     public var term: Term
     public var vote: NodeID?
@@ -135,7 +134,7 @@ public struct HardState: Hashable, Sendable {
     }
 }
 
-/// The part of the cluster a node plays at the moment.
+/// A node's current Raft role.
 public enum Role: String, Sendable {
     case follower, preCandidate, candidate, leader
 }

@@ -1,14 +1,15 @@
 import Glibc
 
-/// Keeps nodes from starting on a directory while it is read, without writing anything there.
+/// Prevents a node from starting on a directory while it is being read, without writing to the directory.
 ///
-/// This code owns a shared lock on the file that a running node locks for itself. It must never create that file; a
-/// copy without it is nobody's.
+/// It holds a shared lock on the file that a running node locks exclusively. It never creates that file: if the file is
+/// missing, no node is using the directory.
 public final class DirectoryHold: Sendable {
     private let descriptor: Int32
 
-    /// - Parameter path: the directory of a log.
-    /// - Throws: `.lock` when a process uses it.
+    /// Takes the lock, which is held until this object is released.
+    /// - Parameter path: the log directory.
+    /// - Throws: `.lock` if a running node is using the directory.
     public init(path: String) throws(DiskError) {
         let file = "\(path)/\(PosixDisk.lockName)"
         let descriptor = Glibc.open(file, O_RDONLY | O_CLOEXEC)
@@ -24,7 +25,7 @@ public final class DirectoryHold: Sendable {
             guard number == EWOULDBLOCK else { throw posixError(.lock, path: file, number: number) }
             throw DiskError(
                 .lock, path: file, errorNumber: number,
-                message: "a node runs on \(path): stop it first, or use a copy that was made while it was stopped")
+                message: "a node is running on \(path): stop it first, or use a copy made while it was stopped")
         }
     }
 

@@ -1,24 +1,24 @@
 import Glibc
 
-/// Puts a whole data directory aside under another name, for a node that is to begin anew.
+/// Moves a data directory to a different name so that the node can start with an empty one.
 ///
-/// This code must never delete or change anything in the directory: it may hold the last copy of something.
+/// It must never delete or modify the files, because they may be the last copy of some data.
 public enum DirectorySetAside {
-    /// More of them in one place is a matter for a person.
+    /// The maximum number of quarantined directories. Beyond it, an operator must clean up.
     static let numberMax = 999
 
-    /// Renames `path` to `path.damaged-N`, N being the first number that is free, durably. A directory that is tied to
-    /// its place stays, and its content goes to `path/damaged-N`.
+    /// Durably renames `path` to `path.damaged-N`, using the first free N. If the directory cannot be renamed or
+    /// contains symbolic links or mount points, its contents move to `path/damaged-N` instead.
     ///
     /// - Parameters:
-    ///   - path: the data directory of a node that does not run.
-    ///   - lockedIn: the directory in it that a running node locks.
-    /// - Returns: the new path; nil when there is no directory at `path`.
-    /// - Throws: `DiskError`, `.lock` when a process uses the directory. Nothing was changed then.
+    ///   - path: the data directory of a stopped node.
+    ///   - lockedIn: the subdirectory that a running node locks.
+    /// - Returns: the new path, or nil if `path` does not exist.
+    /// - Throws: `DiskError`. `.lock` means that a process is using the directory and nothing was changed.
     public static func run(_ path: String, lockedIn: String = "log") throws(DiskError) -> String? {
         let path = trimmed(path)
         guard exists(path) else { return nil }
-        // Held until the rename is done: nobody may start on a directory that is being carried away.
+        // Hold the lock until the rename is done, so that no node starts on the directory while it is being moved.
         let lock: PosixDisk? = exists("\(path)/\(lockedIn)") ? try PosixDisk(path: "\(path)/\(lockedIn)") : nil
         defer { withExtendedLifetime(lock) {} }
         if isTied(path) { return try moveInside(path) }
@@ -26,7 +26,7 @@ public enum DirectorySetAside {
             let target = "\(path).damaged-\(number)"
             guard !exists(target) else { continue }
             guard rename(path, target) == 0 else {
-                // It is a mount point, or its parent is not this user's to change.
+                // The directory is a mount point, or this user cannot write to its parent.
                 if [EBUSY, EXDEV, EACCES, EPERM, EROFS].contains(errno) { return try moveInside(path) }
                 throw posixError(.rename, path: path)
             }
@@ -35,13 +35,14 @@ public enum DirectorySetAside {
         }
         throw DiskError(
             .rename, path: path, errorNumber: EEXIST,
-            message: "\(path).damaged-1 to \(path).damaged-\(numberMax) exist already; move some of them away")
+            message: "\(path).damaged-1 to \(path).damaged-\(numberMax) already exist; move some of them away")
     }
 
-    /// The log goes last: until then the directory has its votes, and says whose it is.
+    /// The log is moved last, so that the directory keeps its votes and identity until the end.
     private static let parts = ["store", "log"]
 
-    /// A new directory in the place of one with links or volumes in it would put the data on another disk.
+    /// Returns true if a subdirectory is a symbolic link or mount point. Recreating `path` would then put the data on a
+    /// different disk.
     private static func isTied(_ path: String) -> Bool { parts.contains { isElsewhere("\(path)/\($0)", than: path) } }
 
     private static func isElsewhere(_ part: String, than path: String) -> Bool {
@@ -55,7 +56,7 @@ public enum DirectorySetAside {
     private static func moveInside(_ path: String) throws(DiskError) -> String? {
         let present = parts.filter { exists("\(path)/\($0)") }
         guard !present.isEmpty else { return nil }
-        // A call that was cut short between the two parts goes on under its number.
+        // A call that was interrupted between the two subdirectories resumes with the same number.
         let free = (1...numberMax).lazy.map { "damaged-\($0)" }.first { name in
             present.allSatisfy { !exists("\(path)/\(name)/\($0)") && !exists("\(path)/\($0)/\(name)") }
         }
@@ -74,8 +75,8 @@ public enum DirectorySetAside {
         return "\(path)/\(name)"
     }
 
-    /// Empties a volume into a directory on it. The files without which no node starts go first, so that none can start
-    /// on a part of its log. `members` goes last, because a second call asks it who the node was.
+    /// Moves the contents of a volume into a subdirectory of it. The files required for startup move first, so that no
+    /// node can start on a partial log. `members` moves last, because a retry reads the node's identity from it.
     private static func moveContent(of part: String, into directory: String) throws(DiskError) {
         try makeDirectory("\(part)/\(directory)")
         let rank: [String: Int] = ["runs": 0, "CURRENT": 0, "meta": 2, "members": 3]
@@ -95,7 +96,7 @@ public enum DirectorySetAside {
         try syncParent(of: path)
     }
 
-    /// Whatever is there counts, also a link that leads nowhere.
+    /// Returns true for any directory entry, including a dangling symbolic link.
     private static func exists(_ path: String) -> Bool {
         var information = stat()
         return lstat(path, &information) == 0

@@ -1,8 +1,10 @@
-// The disk as the log and the snapshot store see it: one flat directory of files, with errors that name what failed.
+// The disk abstraction for the log and the snapshot store: one flat directory of files.
 //
-// `PosixDisk` is the real disk, and the simulator's `MemoryDisk` is the twin that can crash, tear, fail and fill up. A
-// disk must never retry, hide or reinterpret an error; after a failed sync the caller stops the process (fsyncgate).
+// `PosixDisk` is the real implementation. The simulator's `MemoryDisk` can inject crashes, torn writes, errors and a
+// full disk. A disk must never retry, hide or reinterpret an error. After a failed sync, the caller stops the process
+// (fsyncgate).
 
+/// A failed file system operation, with its path and system error.
 public struct DiskError: Error, Hashable, Sendable, CustomStringConvertible {
     public enum Operation: String, Sendable {
         case open, read, write, sync, allocate, truncate, rename, remove, list, size, lock, createDirectory
@@ -29,7 +31,7 @@ public struct DiskError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// An open file. Used by one lane at a time, except `read`, which may run beside everything else.
+/// An open file. Only one serial queue may use it at a time, except for `read`, which may be called concurrently.
 public protocol DiskFile: AnyObject, Sendable {
     var name: String { get }
     /// Reads up to `count` bytes; fewer only at the end of the file.
@@ -45,6 +47,7 @@ public protocol DiskFile: AnyObject, Sendable {
     func close()
 }
 
+/// Whether `Disk.open` creates the file and allows writes.
 public enum DiskOpenMode: Sendable {
     /// The file must exist.
     case existing
@@ -56,7 +59,7 @@ public enum DiskOpenMode: Sendable {
     case readOnly
 }
 
-/// One directory.
+/// A flat directory of files.
 public protocol Disk: AnyObject, Sendable {
     /// The path is used in messages only.
     var path: String { get }
@@ -68,6 +71,6 @@ public protocol Disk: AnyObject, Sendable {
     func remove(_ name: String) throws(DiskError)
     /// fsync of the directory: creations, renames and removals before it are durable.
     func syncDirectory() throws(DiskError)
-    /// Bytes that may still be written, as far as the file system tells.
+    /// Returns the free space that the file system reports.
     func freeBytes() throws(DiskError) -> UInt64
 }

@@ -1,6 +1,6 @@
-// `Raft` speaks in the core's vocabulary; whoever imports it gets that too.
+// Re-exports `RaftCore`, whose types appear throughout this module's API.
 
 @_exported import RaftCore
 
-/// `Message` is a common word outside this module.
+/// An unambiguous name for `Message` in other modules.
 public typealias RaftMessage = Message

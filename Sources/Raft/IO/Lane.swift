@@ -1,13 +1,14 @@
-/// A lane is one serial line of execution: a real thread in production, a slot in the event heap of the simulator.
+/// Runs work items one at a time, in order. It is a thread or event loop in production, and an event source in the
+/// simulator.
 ///
-/// Every mutable object of the node belongs to exactly one lane (core, log, apply) and is touched only there. The node's
-/// code is the same over both kinds of lane, which is what lets a whole node run on virtual time.
+/// Each mutable object of a node is confined to one queue (core, log or apply). The same node code runs on real and
+/// simulated queues, so a whole node can run on virtual time.
 public protocol Lane: AnyObject, Sendable {
-    /// Runs `work` on the lane, after everything submitted before it. Never runs it inline.
+    /// Runs `work` on the queue after all previously submitted work. Never runs it inline.
     func submit(_ work: @escaping @Sendable () -> Void)
-    /// Stops the process (or the simulated node) unless the caller is on this lane.
+    /// Stops the process (or the simulated node) unless the caller is on this queue.
     func assertCurrent()
-    /// As `submit`, but a caller on an event loop first finishes the work that it has at hand.
+    /// Like `submit`, but a caller on an event loop first finishes its current batch of work.
     func submitAfterTurn(_ work: @escaping @Sendable () -> Void)
 }
 
@@ -15,19 +16,20 @@ extension Lane {
     public func submitAfterTurn(_ work: @escaping @Sendable () -> Void) { submit(work) }
 }
 
-/// Monotonic and wall time. The core never sees either; the node turns monotonic time into ticks.
+/// A source of monotonic and wall-clock time. The core uses neither directly; the node converts monotonic time to
+/// ticks.
 public protocol Clock: AnyObject, Sendable {
     func monotonicNanoseconds() -> UInt64
-    /// Nanoseconds since 1970 UTC; for people, never for ordering.
+    /// Returns nanoseconds since 1970 UTC. Use it for display only, never for ordering.
     func wallNanoseconds() -> Int64
-    /// Runs `work` on `lane` after at least `nanoseconds`.
-    func after(nanoseconds: UInt64, on lane: any Lane, _ work: @escaping @Sendable () -> Void)
+    /// Runs `work` on `queue` after at least `nanoseconds`.
+    func after(nanoseconds: UInt64, on queue: any Lane, _ work: @escaping @Sendable () -> Void)
 }
 
-/// Messages between nodes. At most once, in any order, possibly never: Raft needs no more.
+/// Sends messages between nodes. Delivery is at most once and unordered, which is all that Raft requires.
 public protocol Transport: AnyObject, Sendable {
     /// Never blocks. Drops the message when the peer is not reachable or its queue is full.
     func send(_ message: RaftMessage)
-    /// Sends what was gathered since the last flush; the node calls it once per turn.
+    /// Sends the messages buffered since the last flush. The node calls it once per turn.
     func flush()
 }

@@ -2,8 +2,8 @@ import Glibc
 
 /// A real directory behind the `Disk` protocol.
 ///
-/// This code owns the directory's descriptor and, unless opened only to look, the lock that keeps a second process out.
-/// It must never touch anything outside its directory, retry, or hide an error.
+/// It owns the directory's descriptor and, unless opened for inspection, a lock that excludes other processes. It must
+/// never access anything outside its directory, retry, or hide an error.
 public final class PosixDisk: Disk {
     public let path: String
     private let directory: Int32
@@ -13,6 +13,7 @@ public final class PosixDisk: Disk {
     /// Name of the lock file. Not part of `list()`.
     public static let lockName = "lock"
 
+    /// Whether the directory is opened for writing or only for inspection.
     public enum Access: Sendable {
         /// Creates the directory when missing and locks it against every other process.
         case exclusive
@@ -20,6 +21,8 @@ public final class PosixDisk: Disk {
         case inspect
     }
 
+    /// Opens the directory.
+    ///
     /// - Parameters:
     ///   - path: the directory; missing parents are created for `.exclusive`.
     /// - Throws: `DiskError` naming the path; `.lock` when another process has the directory open.
@@ -57,7 +60,7 @@ public final class PosixDisk: Disk {
         return descriptor
     }
 
-    /// Creates `path` and its missing parents, each made durable in the directory that holds it.
+    /// Creates `path` and its missing parents, syncing the parent of each new directory.
     private static func createDirectories(_ path: String) throws(DiskError) {
         var missing: [String] = []
         var current = path
@@ -90,9 +93,9 @@ public final class PosixDisk: Disk {
 
     public func list() throws(DiskError) -> [String] { try list(withDirectories: false) }
 
-    /// The directories include `.` and `..`.
+    /// Returns the sorted names in the directory. With `withDirectories`, they include `.` and `..`.
     public func list(withDirectories: Bool) throws(DiskError) -> [String] {
-        // A stream of its own: reading moves the position of the descriptor behind it.
+        // Open a separate descriptor, because reading a directory stream moves the descriptor's position.
         let copy = openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard copy >= 0 else { throw posixError(.list, path: path) }
         guard let stream = fdopendir(copy) else {

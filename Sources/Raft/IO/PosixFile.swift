@@ -3,8 +3,7 @@ import Synchronization
 
 /// One open file of a `PosixDisk`.
 ///
-/// This code owns the file descriptor. It must never retry anything but an interrupted call, or report less than the
-/// whole write.
+/// It owns the file descriptor. It retries only interrupted calls, and never reports a partial write as a success.
 final class PosixFile: DiskFile {
     let name: String
     private let path: String
@@ -23,7 +22,7 @@ final class PosixFile: DiskFile {
     deinit { close() }
 
     func close() {
-        // Data is durable only through `sync`, whose error is reported; an error of close has nothing left to say.
+        // Errors from close are ignored. Durability depends only on `sync`, which reports its own errors.
         if !closed.exchange(true, ordering: .acquiringAndReleasing) { _ = Glibc.close(descriptor) }
     }
 
@@ -32,9 +31,9 @@ final class PosixFile: DiskFile {
         var failure: DiskError?
         let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, initialized in
             while initialized < count {
-                let place = UnsafeMutableRawBufferPointer(
+                let remaining = UnsafeMutableRawBufferPointer(
                     rebasing: UnsafeMutableRawBufferPointer(buffer)[initialized...])
-                let done = pread(descriptor, place.baseAddress, place.count, off_t(offset) + off_t(initialized))
+                let done = pread(descriptor, remaining.baseAddress, remaining.count, off_t(offset) + off_t(initialized))
                 if done < 0 {
                     if errno == EINTR { continue }
                     failure = posixError(.read, path: path, offset: offset + UInt64(initialized))
@@ -61,7 +60,7 @@ final class PosixFile: DiskFile {
                 if done == 0 {
                     return DiskError(
                         .write, path: path, offsetBytes: offset + UInt64(written), errorNumber: EIO,
-                        message: "the system wrote nothing")
+                        message: "the system call wrote zero bytes")
                 }
                 written += done
             }
@@ -72,7 +71,8 @@ final class PosixFile: DiskFile {
 
     func sync() throws(DiskError) {
         while fdatasync(descriptor) != 0 {
-            // An interrupted sync has reported nothing about the pages yet; every other error is final (catalogue bug 68).
+            // An interrupted sync has not reported a write error, so it is safe to retry. All other errors are final
+            // (catalogue bug 68).
             if errno == EINTR { continue }
             throw posixError(.sync, path: path)
         }
@@ -81,14 +81,14 @@ final class PosixFile: DiskFile {
     func allocate(bytes: UInt64) throws(DiskError) {
         let size = try sizeBytes()
         guard bytes > size else { return }
-        // 1. Reserve first, so that a full disk shows before anything is written.
+        // 1. Reserve the space first, so that a full disk is detected before anything is written.
         var status = posix_fallocate(descriptor, off_t(size), off_t(bytes - size))
         while status == EINTR { status = posix_fallocate(descriptor, off_t(size), off_t(bytes - size)) }
-        // A file system that cannot reserve still takes the zeros below.
+        // If the file system does not support fallocate, writing the zeros below still allocates the blocks.
         guard status == 0 || status == EOPNOTSUPP || status == EINVAL else {
             throw posixError(.allocate, path: path, offset: size, number: status)
         }
-        // 2. Write the zeros: blocks that are only reserved cost a metadata write at the first flush of each.
+        // 2. Write zeros, because a block that is only reserved costs a metadata write when it is first flushed.
         var offset = size
         let zeros = [UInt8](repeating: 0, count: Int(min(UInt64(Self.zeroChunkBytes), bytes - size)))
         while offset < bytes {
@@ -117,6 +117,6 @@ func posixError(
     _ operation: DiskError.Operation, path: String, offset: UInt64? = nil, number: Int32 = errno
 ) -> DiskError {
     var message = strerror(number).map { String(cString: $0) } ?? "error \(number)"
-    if number == EFBIG { message += " (for ulimit -f, or for the file system)" }
+    if number == EFBIG { message += " (the limit of ulimit -f or of the file system)" }
     return DiskError(operation, path: path, offsetBytes: offset, errorNumber: number, message: message)
 }

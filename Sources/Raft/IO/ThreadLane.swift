@@ -1,9 +1,8 @@
-// A lane on a thread of its own: for work that blocks (fsync, SQLite) and must not hold up an event loop.
+// A serial queue with a dedicated POSIX thread, for blocking work (fsync, SQLite) that must not stall an event loop.
 //
-// This code owns one POSIX thread and its queue. Work is taken in batches: one lock and at most one wake-up for
-// everything that piled up meanwhile. The lane must never run work inline, block in `submit`, or lose work that was
-// submitted before `stop`. The queue itself has no limit; whoever submits bounds what it has under way, in bytes (see
-// `Node`).
+// The thread takes work in batches, with one lock acquisition and at most one wakeup per batch. The queue never runs
+// work inline, blocks in `submit`, or drops work submitted before `stop`. It is unbounded, so callers must limit the
+// bytes they have in flight (see `Node`).
 
 import Dispatch
 import Glibc
@@ -18,17 +17,18 @@ public struct ThreadLaneError: Error, Hashable, Sendable, CustomStringConvertibl
     private var reason: String { String(cString: strerror(errorNumber)) }
 }
 
+/// A `SerialQueue` that runs its work on a dedicated thread.
 public final class ThreadLane: Lane {
     public typealias Work = @Sendable () -> Void
 
     private struct Queue {
         var waiting: [Work] = []
-        /// The thread found nothing and sleeps on `wake`; whoever adds work clears this and signals once.
+        /// Whether the thread is idle and waiting on `wake`. The next submitter clears this and signals once.
         var isSleeping = false
         var isStopping = false
     }
 
-    /// A batch buffer that grew beyond this many elements in a burst is given back.
+    /// A batch buffer that grew beyond this capacity in a burst is freed.
     private static let keptCapacity = 4_096
 
     public let name: String
@@ -36,13 +36,14 @@ public final class ThreadLane: Lane {
     private let wake = DispatchSemaphore(value: 0)
     /// The thread's identity, stored by the thread itself before it runs any work. Zero until then.
     private let identity = Atomic<UInt>(0)
-    /// The thread to join, taken by the first `stop`. As a number: where a `pthread_t` is a pointer it is not Sendable.
+    /// The thread to join, taken by the first `stop`. It is stored as a number because `pthread_t` is a non-Sendable
+    /// pointer on some platforms.
     private let handle = Mutex<UInt?>(nil)
 
-    /// Starts the thread. It lives, and keeps this object alive, until `stop`.
+    /// Starts the thread, which runs and retains this object until `stop`.
     ///
-    /// - Parameter name: for messages.
-    /// - Throws: `ThreadLaneError` when the system has no thread to give.
+    /// - Parameter name: the name used in error messages.
+    /// - Throws: `ThreadQueueError` if the system cannot create a thread.
     public init(name: String) throws(ThreadLaneError) {
         self.name = name
         let box = Unmanaged.passRetained(self)
@@ -59,7 +60,7 @@ public final class ThreadLane: Lane {
 
     public func submit(_ work: @escaping Work) {
         let mustWake = queue.withLock { queue in
-            // After `stop` nothing runs any more; the work is dropped together with what it holds.
+            // Work submitted after `stop` is dropped, which releases its captures.
             guard !queue.isStopping else { return false }
             queue.waiting.append(work)
             guard queue.isSleeping else { return false }
@@ -70,18 +71,18 @@ public final class ThreadLane: Lane {
     }
 
     public func assertCurrent() {
-        precondition(isCurrent, "called from outside the lane \(name), which alone may touch this state")
+        precondition(isCurrent, "state confined to the queue \(name) was accessed from another thread")
     }
 
-    /// Whether the caller runs on this lane.
+    /// Whether the caller is running on this queue.
     public var isCurrent: Bool {
         identity.load(ordering: .relaxed) == ThreadLane.number(of: pthread_self())
     }
 
-    /// Runs everything submitted so far, then ends the thread and waits for that. Later submissions are dropped. Only
-    /// the first call waits. Must not be called on the lane itself, which would wait for itself.
+    /// Runs all submitted work, then ends the thread and waits for it. Later submissions are dropped. Only the first
+    /// call waits. Calling it on the queue itself would deadlock and is not allowed.
     public func stop() {
-        precondition(!isCurrent, "the lane \(name) cannot wait for its own end")
+        precondition(!isCurrent, "the queue \(name) cannot be stopped from its own thread")
         let mustWake = queue.withLock { queue in
             queue.isStopping = true
             guard queue.isSleeping else { return false }
@@ -96,7 +97,7 @@ public final class ThreadLane: Lane {
         if let number, let thread = ThreadLane.thread(number) { pthread_join(thread, nil) }
     }
 
-    /// The thread: run a batch, swap in the next, sleep when there is none.
+    /// The thread's main loop, which runs batches and sleeps when there is no work.
     private func run() {
         identity.store(ThreadLane.number(of: pthread_self()), ordering: .relaxed)
         var batch: [Work] = []

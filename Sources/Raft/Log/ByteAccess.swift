@@ -1,7 +1,6 @@
 // Little-endian fields in byte arrays, and the salted checksum over them.
 //
-// This code owns the only places where the log's bytes become numbers. It must never read past what the caller has
-// checked.
+// All numbers in the log are decoded here. Callers must check the bounds first.
 
 import CChecksum
 import Glibc
@@ -18,7 +17,8 @@ extension [UInt8] {
         return withUnsafeBytes { UInt32(littleEndian: $0.loadUnaligned(fromByteOffset: offset, as: UInt32.self)) }
     }
 
-    /// Whether every byte of `range` is zero. Compares the region with itself one byte further: memcmp's speed.
+    /// Returns true if every byte in `range` is zero. For speed, it uses memcmp to compare the range with itself
+    /// shifted by one byte.
     func isZero(in range: Range<Int>) -> Bool {
         guard let first = range.first else { return true }
         precondition(range.upperBound <= count, "invariant 13: range beyond the bytes that were read")
@@ -51,7 +51,7 @@ extension UnsafeMutableRawBufferPointer {
     }
 }
 
-/// CRC32C of public bytes, for tests and tools of other rooms: `portable` goes by table, whatever the CPU can do.
+/// CRC32C for tests and other modules. The portable variant always uses a lookup table instead of CPU instructions.
 public enum Checksum {
     public static func crc32c(_ bytes: [UInt8], seed: UInt32 = 0) -> UInt32 {
         bytes.withUnsafeBytes { mneme_crc32c(seed, $0.baseAddress, $0.count) }

@@ -1,21 +1,22 @@
-/// Writes a small command as an LZ4 block whose matches may lie in `EntryDictionary`. liblz4 reads it back.
+/// Compresses a small command into an LZ4 block whose matches may refer to `EntryDictionary`. liblz4 decompresses it.
 ///
-/// liblz4 could write it too. But its fast mode indexes a twelfth of a dictionary, and its thorough mode needs 256 KB of
-/// state for each call. Here the index is made once and never changes, so any thread may use it.
-/// The format is that of `doc/lz4_Block_format.md` in LZ4's sources.
+/// liblz4's own encoders are a poor fit: the fast mode indexes only a twelfth of a dictionary, and the high-compression
+/// mode needs 256 KB of state per call. This encoder builds an immutable index once, which any thread can use. The
+/// format is described in `doc/lz4_Block_format.md` in the LZ4 sources.
 struct DictionaryEncoder {
-    /// With the dictionary before it, all of an input this large is within the reach of a match. Larger ones find enough
-    /// in themselves.
+    /// The largest input for which the whole dictionary stays within the maximum match distance. Larger inputs compress
+    /// well without a dictionary.
     static let inputBytesMax = 2_048
 
     private static let matchBytesMin = 4
-    /// A block ends with so many literals, and no match begins in its last `matchMarginBytes`.
+    /// A block must end with this many literals, and no match may start in its last `matchMarginBytes`.
     private static let lastLiteralBytes = 5
     private static let matchMarginBytes = 12
-    /// After so many places without a match, one more is skipped each time: vectors and ids have none.
+    /// The search step grows by one after this many positions without a match, because vectors and ids do not compress.
     private static let missesPerSkip = 24
 
-    /// The last place in the dictionary of what begins with the same bytes. The longer key finds the longer match.
+    /// Hash tables from the first 4, 6 or 8 bytes of a sequence to its last offset in the dictionary. Longer keys find
+    /// longer matches.
     private static let indexes = (short: index(keyBytes: 4), middle: index(keyBytes: 6), long: index(keyBytes: 8))
     private static let indexBits = 15
     private static let ownIndexBits = 9
@@ -27,12 +28,12 @@ struct DictionaryEncoder {
 
     private let input: UnsafeRawBufferPointer
     private let dictionary: UnsafeRawBufferPointer
-    /// As `indexes`, for the input so far.
+    /// A hash table like `indexes` for the input processed so far.
     private var ownIndex = [UInt16](repeating: 0, count: 1 << ownIndexBits)
 
-    /// - Parameter raw: at most `inputBytesMax`.
+    /// Appends the compressed form of `raw`, which must be at most `inputBytesMax` bytes, to `output`.
     static func encode(_ raw: [UInt8], onto output: inout [UInt8]) {
-        precondition(raw.count <= inputBytesMax, "a match in so large an input could not reach the dictionary")
+        precondition(raw.count <= inputBytesMax, "the input is too large for dictionary compression")
         raw.withUnsafeBytes { input in
             EntryDictionary.bytes.withUnsafeBytes { dictionary in
                 var encoder = DictionaryEncoder(input: input, dictionary: dictionary)
@@ -42,45 +43,49 @@ struct DictionaryEncoder {
     }
 
     private mutating func encode(onto output: inout [UInt8]) {
-        let placeMax = input.count - Self.matchMarginBytes
+        let positionMax = input.count - Self.matchMarginBytes
         var written = 0
-        var place = 0
-        while place <= placeMax {
-            var match = bestMatch(at: place)
+        var position = 0
+        while position <= positionMax {
+            var match = bestMatch(at: position)
             guard match.length >= Self.matchBytesMin else {
-                place += 1 + (place - written) / Self.missesPerSkip
+                position += 1 + (position - written) / Self.missesPerSkip
                 continue
             }
-            // One more literal pays if a longer match begins behind it.
-            while place < placeMax, case let next = bestMatch(at: place + 1), next.length > match.length {
-                (match, place) = (next, place + 1)
+            // Lazy matching: emit one more literal if a longer match starts at the next byte.
+            while position < positionMax, case let next = bestMatch(at: position + 1), next.length > match.length {
+                match = next
+                position += 1
             }
-            while place > written, byte(at: place - 1 - match.distance) == input[place - 1] {
-                (place, match.length) = (place - 1, match.length + 1)
+            while position > written, byte(at: position - 1 - match.distance) == input[position - 1] {
+                position -= 1
+                match.length += 1
             }
-            append(literals: written..<place, match, to: &output)
-            place += match.length
-            written = place
+            append(literals: written..<position, match, to: &output)
+            position += match.length
+            written = position
         }
         append(literals: written..<input.count, nil, to: &output)
     }
 
-    /// - Parameter place: below 0, it counts from the end of the dictionary.
-    private func byte(at place: Int) -> UInt8? {
-        if place >= 0 { return input[place] }
-        return -place <= dictionary.count ? dictionary[dictionary.count + place] : nil
+    /// Returns the input byte at `position`. A negative position counts back from the end of the dictionary.
+    private func byte(at position: Int) -> UInt8? {
+        if position >= 0 { return input[position] }
+        return -position <= dictionary.count ? dictionary[dictionary.count + position] : nil
     }
 
-    private mutating func bestMatch(at place: Int) -> Match {
-        let word = input.loadUnaligned(fromByteOffset: place, as: UInt64.self).littleEndian
+    private mutating func bestMatch(at position: Int) -> Match {
+        let word = input.loadUnaligned(fromByteOffset: position, as: UInt64.self).littleEndian
         let ownSlot = Self.slot(of: word, keyBytes: 4, bits: Self.ownIndexBits)
-        let earlier = Int(exchange(&ownIndex[ownSlot], with: UInt16(place)))
+        let earlier = Int(exchange(&ownIndex[ownSlot], with: UInt16(position)))
         var best = Match()
-        if earlier < place { best = Match(distance: place - earlier, length: length(at: place, in: input, earlier)) }
+        if earlier < position {
+            best = Match(distance: position - earlier, length: length(at: position, in: input, earlier))
+        }
         func consider(_ index: [UInt16], keyBytes: Int) -> Bool {
             let start = Int(index[Self.slot(of: word, keyBytes: keyBytes, bits: Self.indexBits)])
-            let length = length(at: place, in: dictionary, start)
-            if length > best.length { best = Match(distance: place + dictionary.count - start, length: length) }
+            let length = length(at: position, in: dictionary, start)
+            if length > best.length { best = Match(distance: position + dictionary.count - start, length: length) }
             return length >= keyBytes
         }
         _ =
@@ -89,14 +94,15 @@ struct DictionaryEncoder {
         return best
     }
 
-    private func length(at place: Int, in source: UnsafeRawBufferPointer, _ start: Int) -> Int {
-        let lengthMax = min(input.count - Self.lastLiteralBytes - place, source.count - start)
+    private func length(at position: Int, in source: UnsafeRawBufferPointer, _ start: Int) -> Int {
+        let lengthMax = min(input.count - Self.lastLiteralBytes - position, source.count - start)
         var length = 0
-        while length < lengthMax, input[place + length] == source[start + length] { length += 1 }
+        while length < lengthMax, input[position + length] == source[start + length] { length += 1 }
         return length
     }
 
-    /// One sequence. Each half of its first byte is a length, which goes on in further bytes from 15 on.
+    /// Appends one LZ4 sequence. The token's two nibbles hold the literal and match lengths. Lengths of 15 or more
+    /// continue in extra bytes.
     private func append(literals: Range<Int>, _ match: Match?, to output: inout [UInt8]) {
         func appendRest(of length: Int) {
             guard length >= 15 else { return }
@@ -120,9 +126,9 @@ struct DictionaryEncoder {
     private static func index(keyBytes: Int) -> [UInt16] {
         var index = [UInt16](repeating: 0, count: 1 << indexBits)
         EntryDictionary.bytes.withUnsafeBytes { dictionary in
-            for place in 0...dictionary.count - 8 {
-                let word = dictionary.loadUnaligned(fromByteOffset: place, as: UInt64.self).littleEndian
-                index[slot(of: word, keyBytes: keyBytes, bits: indexBits)] = UInt16(place)
+            for position in 0...dictionary.count - 8 {
+                let word = dictionary.loadUnaligned(fromByteOffset: position, as: UInt64.self).littleEndian
+                index[slot(of: word, keyBytes: keyBytes, bits: indexBits)] = UInt16(position)
             }
         }
         return index

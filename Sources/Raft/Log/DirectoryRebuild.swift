@@ -1,25 +1,26 @@
-/// Gives a node whose data is damaged a fresh start: the old directory is put aside, an empty one is founded under a new
-/// id and with an incarnation of its own. It then joins as a learner that replaces the old id, and gets everything from
-/// its peers; the old id, whose votes may be lost, never comes back (catalogue bug 9).
+/// Replaces a damaged data directory with an empty one that has a new node id and incarnation.
 ///
-/// This code must never reuse an id, or delete what was there.
+/// The old directory is quarantined, never deleted. The node then joins as a learner that replaces the old id and
+/// receives all data from its peers. The old id is never reused, because its votes may have been lost (catalogue bug
+/// 9).
 public enum DirectoryRebuild {
+    /// The location of the old directory and the old and new identities.
     public struct Outcome: Hashable, Sendable {
-        /// Where the old directory is now; nil when there was none (any more).
+        /// The new path of the old directory, or nil if there was none to move.
         public var setAside: String?
-        /// Whose it was; nil when its `meta` is missing or damaged too.
+        /// The identity of the old directory, or nil if its `meta` file is missing or damaged.
         public var old: LogIdentity?
         public var new: LogIdentity
     }
 
-    /// Cut short anywhere and called again, it ends the same.
+    /// Rebuilds the directory. If interrupted, it can be called again with the same result.
     ///
     /// - Parameters:
     ///   - dataDirectory: holds `log/` and `store/`. No process may be using it.
     ///   - clusterID: 16 bytes.
-    ///   - nodeID: the new id; never the old one, nor any other that was used in this cluster.
-    ///   - random: for the incarnation, see `LogIdentity.readOrFound`.
-    /// - Throws: `.invalidRequest` or `.identityMismatch` before anything was changed, `.disk` for the rest.
+    ///   - nodeID: the new id, which must never have been used in this cluster.
+    ///   - random: generates the incarnation; see `LogIdentity.readOrCreate`.
+    /// - Throws: `.invalidRequest` or `.identityMismatch` before anything is changed, otherwise `.disk`.
     public static func run(
         dataDirectory: String, clusterID: [UInt8], nodeID: NodeID, logOptions: LogOptions = LogOptions(),
         random: () -> UInt64
@@ -35,10 +36,14 @@ public enum DirectoryRebuild {
             if old.nodeID == nodeID {
                 guard try isUnused(logPath) else {
                     throw .invalidRequest(
-                        reason: "\(dataDirectory) is the directory of node \(nodeID.rawValue) already, and an id is "
-                            + "used only once: choose an id that no node of the cluster ever had")
+                        reason:
+                            """
+                            \(dataDirectory) already belongs to node \(nodeID.rawValue), and ids cannot be reused: \
+                            choose an id that no node of the cluster has ever had
+                            """
+                    )
                 }
-                // An earlier call came this far.
+                // An earlier call already created the new directory.
                 return Outcome(setAside: nil, old: nil, new: old)
             }
         }
@@ -52,17 +57,17 @@ public enum DirectoryRebuild {
         return Outcome(setAside: setAside, old: old, new: identity)
     }
 
-    /// What can be learnt of a directory that may be damaged in any way.
+    /// Reads the identity of a directory that may be damaged, or returns nil if that fails.
     private static func identity(at logPath: String) -> LogIdentity? {
         do {
             return try LogIdentity.read(disk: try PosixDisk(path: logPath, access: .inspect))
         } catch {
-            // No directory, no file, or a damaged one: then nobody can say whose it was.
+            // The directory or its meta file is missing or damaged, so the identity is unknown.
             return nil
         }
     }
 
-    /// Founded, and never written to.
+    /// Returns true if the log has been initialized but never written to.
     private static func isUnused(_ logPath: String) throws(LogError) -> Bool {
         do throws(DiskError) {
             let disk = try PosixDisk(path: logPath, access: .inspect)

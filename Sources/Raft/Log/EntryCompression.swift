@@ -1,11 +1,12 @@
-// The envelope around a command: LZ4 where it pays, raw where not. Made once at proposal; log, wire and catch-up carry it
-// unopened.
+// The compression envelope around a command: LZ4 if that saves space, otherwise raw. It is created once at proposal,
+// and is stored and replicated without being decompressed.
 //
-// This code owns the envelope's bytes: codec 1 · raw length 4 (little-endian) · data. It must never
-// allocate by a length that a limit has not been compared with.
+// Layout in bytes: codec 1 · raw length 4 (little-endian) · data. A length must be checked against a limit before it is
+// used for allocation.
 
 import CLZ4
 
+/// The reason why a compression envelope cannot be decoded.
 public enum EntryCompressionError: Error, Hashable, Sendable, CustomStringConvertible {
     case tooShort(bytes: Int)
     case unknownCodec(UInt8)
@@ -15,32 +16,35 @@ public enum EntryCompressionError: Error, Hashable, Sendable, CustomStringConver
 
     public var description: String {
         switch self {
-        case .tooShort(let bytes): "the envelope has \(bytes) bytes, its header alone takes 5"
+        case .tooShort(let bytes): "the envelope has only \(bytes) bytes, but its header needs 5"
         case .unknownCodec(let codec):
             "the envelope has the unknown codec \(codec), which a newer build may have written"
-        case .tooLarge(let raw, let limit): "the envelope states \(raw) bytes, the limit is \(limit)"
-        case .lengthMismatch(let stated): "the envelope's data does not give the stated \(stated) bytes"
+        case .tooLarge(let raw, let limit): "the envelope declares \(raw) bytes, but the limit is \(limit)"
+        case .lengthMismatch(let stated): "the envelope's data does not decompress to the declared \(stated) bytes"
         }
     }
 }
 
+/// Compresses and decompresses the payloads of command entries.
 public enum EntryCompression {
     public static let headerBytes = 5
-    /// Below this LZ4 has nothing to find.
+    /// Smaller inputs are stored raw, because LZ4 cannot compress them usefully.
     static let compressedBytesMin = 128
-    /// An LZ4 block cannot expand further than this; a higher claim is a lie.
+    /// The maximum expansion ratio of an LZ4 block. A larger declared size is invalid.
     private static let expansionMax = 255
 
     enum Codec: UInt8 {
         case raw = 0
         case lz4 = 1
-        /// An LZ4 block that begins with `EntryDictionary` behind it.
+        /// An LZ4 block that uses `EntryDictionary` as its preset dictionary.
         case dictionary = 2
     }
 
+    /// Wraps `raw` in an envelope, compressing it if that saves at least an eighth.
+    ///
     /// - Parameters:
     ///   - raw: at most 2 113 929 216 bytes (LZ4's own limit); larger ones are kept raw.
-    ///   - usesDictionary: whether all who will read it know `EntryDictionary`.
+    ///   - usesDictionary: whether all readers support `EntryDictionary`.
     public static func compress(_ raw: [UInt8], usesDictionary: Bool = false) -> [UInt8] {
         let isSmall = usesDictionary && raw.count <= DictionaryEncoder.inputBytesMax
         if raw.count >= compressedBytesMin, let packed = isSmall ? packedByDictionary(raw) : packed(raw) {
@@ -56,7 +60,7 @@ public enum EntryCompression {
         }
     }
 
-    /// nil when LZ4 does not save at least an eighth.
+    /// Compresses with LZ4. Returns nil if that saves less than an eighth.
     private static func packed(_ raw: [UInt8]) -> [UInt8]? {
         let limit = raw.count - raw.count / 8
         var size: Int32 = 0
@@ -64,7 +68,8 @@ public enum EntryCompression {
             let bytes = UnsafeMutableRawBufferPointer(buffer)
             raw.withUnsafeBytes { source in
                 guard let from = source.baseAddress, let to = bytes.baseAddress else { return }
-                // Given only the room that would pay, LZ4 gives up early and returns 0.
+                // The output buffer holds only a worthwhile result, so LZ4 stops early and returns 0 for incompressible
+                // data.
                 size = LZ4_compress_default(
                     from.assumingMemoryBound(to: CChar.self),
                     (to + headerBytes).assumingMemoryBound(to: CChar.self), Int32(clamping: source.count), Int32(limit))
@@ -76,16 +81,18 @@ public enum EntryCompression {
         return size > 0 ? bytes : nil
     }
 
-    /// nil when that does not save at least an eighth.
+    /// Compresses with the dictionary. Returns nil if that saves less than an eighth.
     private static func packedByDictionary(_ raw: [UInt8]) -> [UInt8]? {
         var bytes = [UInt8](repeating: 0, count: headerBytes)
         bytes.reserveCapacity(headerBytes + raw.count)
         bytes.withUnsafeMutableBytes { storeHeader(.dictionary, rawBytes: raw.count, into: $0) }
         DictionaryEncoder.encode(raw, onto: &bytes)
         guard bytes.count - headerBytes <= raw.count - raw.count / 8 else { return nil }
-        // Once committed, an entry that cannot be read would stop every node for good. This stops one, once.
+        // Verify the round trip. A failure here stops one node once, but an unreadable committed entry would stop every
+        // node permanently.
         precondition(
-            unpacked(bytes, rawBytes: raw.count, behind: EntryDictionary.bytes) == raw, "a block reads back wrong")
+            unpacked(bytes, rawBytes: raw.count, behind: EntryDictionary.bytes) == raw,
+            "a compressed block does not decompress to its input")
         return bytes
     }
 
@@ -94,9 +101,11 @@ public enum EntryCompression {
         bytes.store(UInt32(rawBytes), at: 1)
     }
 
+    /// Returns the original bytes of an envelope.
+    ///
     /// - Parameters:
-    ///   - stored: an envelope, possibly hostile.
-    ///   - rawBytesMax: no more than this is allocated.
+    ///   - stored: the envelope, which may be untrusted.
+    ///   - rawBytesMax: the maximum number of bytes to allocate.
     public static func decompress(_ stored: [UInt8], rawBytesMax: Int) throws(EntryCompressionError) -> [UInt8] {
         let (codec, rawBytes) = try header(stored)
         let dataBytes = stored.count - headerBytes
@@ -113,7 +122,7 @@ public enum EntryCompression {
         }
     }
 
-    /// - Returns: nothing unless the block gives exactly `rawBytes`.
+    /// Decompresses an LZ4 block. Returns an empty array unless the result has exactly `rawBytes` bytes.
     private static func unpacked(_ stored: [UInt8], rawBytes: Int, behind dictionary: [UInt8]) -> [UInt8] {
         [UInt8](unsafeUninitializedCapacity: rawBytes) { buffer, count in
             stored.withUnsafeBytes { source in

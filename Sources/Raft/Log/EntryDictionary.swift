@@ -1,7 +1,7 @@
-/// What a small command is likely to repeat although it has not said it yet: common words, and what stands around them.
+/// The preset LZ4 dictionary for small commands: common English words and the framing bytes of typical commands.
 ///
-/// Stored entries refer to these bytes by their place, so they must never change. Another dictionary needs another codec
-/// and feature level. To the log they are bytes like any others: a command that has none of them is only larger.
+/// Stored entries refer to these bytes by offset, so they must never change. A different dictionary needs a new codec
+/// and feature level. The content affects only the compression ratio: any command can be stored.
 enum EntryDictionary {
     /// Builds below this feature level cannot read an entry that refers to the dictionary.
     static let featureLevel: UInt16 = 7

@@ -1,7 +1,7 @@
-// Where the live entries stand: stretches of a segment in which entry records follow each other without an overwrite.
+// The log's sparse in-memory read index, with one file offset every few kilobytes.
 //
-// This code owns the in-memory read index, one remembered position per some kilobytes. It must never point at an
-// overwritten entry.
+// An extent is a range of a segment whose entry records are consecutive, with no truncation between them. The index
+// must never point at an overwritten entry.
 
 struct LogExtent: Hashable, Sendable {
     struct Point: Hashable, Sendable {
@@ -9,20 +9,21 @@ struct LogExtent: Hashable, Sendable {
         var index: LogIndex
         var offset: UInt64
     }
-    /// Sequence of the segment.
+    /// The segment's sequence number.
     var segment: UInt64
-    /// Live indexes. Records may hold more (cut by truncation or by the base); those are skipped.
+    /// The first live index. Records may also contain truncated or compacted entries outside `first...last`, which
+    /// readers skip.
     var first: LogIndex
     var last: LogIndex
-    /// Ascending; the first one is where the stretch begins.
+    /// The indexed offsets in ascending order. The first is the start of the extent.
     var points: [Point]
-    /// Just after the last record of the stretch.
+    /// The offset just after the extent's last record.
     var endOffset: UInt64
 }
 
 struct LogExtents: Hashable, Sendable {
     private(set) var extents: [LogExtent] = []
-    /// A truncation ends the current stretch: entries after it go into a new one.
+    /// Whether the last extent is closed. A truncation closes it, so that later entries start a new one.
     private var sealed = true
     let spacingBytes: UInt64
 
@@ -72,7 +73,7 @@ struct LogExtents: Hashable, Sendable {
         sealed = true
     }
 
-    /// The stretch that holds `index` and the remembered position to start reading at.
+    /// Returns the extent that contains `index` and the offset at which to start reading.
     func locate(_ index: LogIndex) -> (extent: LogExtent, offset: UInt64)? {
         var low = 0
         var high = extents.count
@@ -86,7 +87,7 @@ struct LogExtents: Hashable, Sendable {
         return (extent, point.offset)
     }
 
-    /// Applies what a record at `offset` did to the log.
+    /// Updates the index for the record at `offset`.
     mutating func apply(_ effect: RecordEffect, segment: UInt64, offset: UInt64, bytes: UInt64) {
         switch effect {
         case .entries(let first, let last, _):

@@ -1,13 +1,13 @@
-/// Whose log a directory holds.
+/// The cluster, node and incarnation that a log directory belongs to.
 ///
-/// This code owns founding, the one moment at which an identity is drawn. It must never change an identity that a
-/// directory has; an id is used once for ever, and a directory that was wiped is not the node it was (catalogue bug 9).
+/// An identity is generated when the directory is initialized and never changes. Ids are never reused, and a wiped
+/// directory is not the same node as before (catalogue bug 9).
 public struct LogIdentity: Hashable, Sendable, CustomStringConvertible {
     /// 16 bytes.
     public var clusterID: [UInt8]
     public var nodeID: NodeID
-    /// Drawn at random, never zero, when the directory was founded. A directory that was wiped and founded again has
-    /// another one, by which the cluster knows that it has forgotten its votes (`Member.incarnation`).
+    /// A nonzero random value chosen when the directory is initialized. A wiped directory gets a new one, which shows
+    /// the cluster that the node has lost its votes (`Member.incarnation`).
     public var incarnation: UInt64
 
     public init(clusterID: [UInt8], nodeID: NodeID, incarnation: UInt64) {
@@ -21,27 +21,29 @@ public struct LogIdentity: Hashable, Sendable, CustomStringConvertible {
         "node \(nodeID.rawValue) (incarnation \(incarnation)) of cluster \(hexadecimal(clusterID))"
     }
 
-    /// The identity recorded in a directory; nil when it holds none yet.
-    /// - Throws: `LogError` naming the file when it exists but cannot be trusted.
+    /// Returns the identity recorded in a directory, or nil if it has none yet.
+    /// - Throws: `LogError` naming the file if it exists but is invalid.
     public static func read(disk: any Disk) throws(LogError) -> LogIdentity? {
         try MetaFile.read(disk: disk)
     }
 
-    /// The identity to open a directory with: the one it has, or for an empty one a new one with an incarnation of its
-    /// own. Writes nothing: `WriteAheadLog.open` makes it durable together with the log.
+    /// Returns the directory's identity, or generates one with a new incarnation if the directory is empty. It writes
+    /// nothing; `WriteAheadLog.open` persists the identity together with the log.
     ///
     /// - Parameters:
     ///   - clusterID: 16 bytes.
-    ///   - random: gives 64 random bits; asked again while it gives zero, and only for a directory that has no identity.
-    /// - Throws: `.identityMismatch` when the directory is another cluster's or node's; `.corrupt` when it cannot be told.
+    ///   - random: returns 64 random bits. It is called only if the directory has no identity, and again if it returns
+    ///     zero.
+    /// - Throws: `.identityMismatch` if the directory belongs to another cluster or node, or `.corrupt` if its identity
+    ///   is unreadable.
     public static func readOrFound(
         disk: any Disk, clusterID: [UInt8], nodeID: NodeID, random: () -> UInt64
     ) throws(LogError) -> LogIdentity {
         var found = try read(disk: disk)
         var file = MetaFile.name
         if found == nil {
-            // The first segment comes before `meta`: a founding that was interrupted between the two goes on under the
-            // incarnation that is in the segment.
+            // The first segment is written before `meta`. If initialization was interrupted between the two, continue
+            // with the incarnation in the segment.
             let replay = try LogReplay(disk: disk, readIndexSpacingBytes: 1 << 20)
             found = replay.segments.first?.header.identity
             file = replay.segments.first?.fileName ?? file
@@ -54,10 +56,10 @@ public struct LogIdentity: Hashable, Sendable, CustomStringConvertible {
             return found
         }
         var incarnation: UInt64 = 0
-        // Bounded: a source that gives nothing but zeros is broken, and must not hang the start.
+        // Limit the attempts, so that a broken generator that returns only zeros cannot hang startup.
         for _ in 0..<64 where incarnation == 0 { incarnation = random() }
         guard incarnation != 0 else {
-            throw .invalidRequest(reason: "the source of randomness gave zero 64 times")
+            throw .invalidRequest(reason: "the random number generator returned zero 64 times")
         }
         return LogIdentity(clusterID: clusterID, nodeID: nodeID, incarnation: incarnation)
     }

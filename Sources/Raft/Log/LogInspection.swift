@@ -1,7 +1,8 @@
-/// What `LogInspector` found: plain values, ready for JSON, and their rendering for people.
+/// The report produced by `LogInspector`, which can be encoded as JSON or rendered as text.
 ///
-/// A report must never contain payloads; an inspection may be sent to strangers.
+/// It must never contain payloads, because it may be shared with third parties.
 public struct LogInspection: Codable, Hashable, Sendable {
+    /// The cluster, node and incarnation that own the log.
     public struct Identity: Codable, Hashable, Sendable {
         /// 32 hexadecimal digits.
         public var cluster: String
@@ -9,11 +10,13 @@ public struct LogInspection: Codable, Hashable, Sendable {
         public var incarnation: UInt64
     }
 
+    /// A log index and its term.
     public struct Position: Codable, Hashable, Sendable {
         public var index: UInt64
         public var term: UInt64
     }
 
+    /// A persisted term, vote and commit index.
     public struct HardStateReport: Codable, Hashable, Sendable {
         public var term: UInt64
         /// Node id; nil when no vote was given in the term.
@@ -21,6 +24,7 @@ public struct LogInspection: Codable, Hashable, Sendable {
         public var commit: UInt64
     }
 
+    /// The metadata of one log entry.
     public struct EntryReport: Codable, Hashable, Sendable {
         public var index: UInt64
         public var term: UInt64
@@ -30,12 +34,13 @@ public struct LogInspection: Codable, Hashable, Sendable {
         public var codec: String
         /// Bytes of the payload as stored.
         public var storedBytes: Int
-        /// Bytes of the payload decompressed, as its envelope states.
+        /// The decompressed size of the payload, as declared by its envelope.
         public var rawBytes: Int
         public var proposalOrigin: UInt64
         public var proposalNonce: UInt64
     }
 
+    /// The metadata of one record in a segment.
     public struct RecordReport: Codable, Hashable, Sendable {
         /// Bytes from the start of the file.
         public var offset: UInt64
@@ -43,7 +48,7 @@ public struct LogInspection: Codable, Hashable, Sendable {
         public var type: String
         /// Bytes on disk, header and padding included.
         public var storedBytes: Int
-        /// One write and one sync end with this record.
+        /// Whether this is the last record of a batch (one write and one sync).
         public var endsBatch: Bool
         public var writerTerm: UInt64
         public var entries: [EntryReport]?
@@ -52,6 +57,7 @@ public struct LogInspection: Codable, Hashable, Sendable {
         public var base: Position?
     }
 
+    /// The header and statistics of one segment file.
     public struct SegmentReport: Codable, Hashable, Sendable {
         public var file: String
         public var sequence: UInt64
@@ -61,25 +67,26 @@ public struct LogInspection: Codable, Hashable, Sendable {
         public var hardState: HardStateReport
         public var isReset: Bool
         public var segmentBytes: UInt64
-        /// Header and complete batches.
+        /// The size of the header and all complete batches.
         public var usedBytes: UInt64
         public var recordCount: Int
         public var entryCount: Int
         public var storedPayloadBytes: Int
         public var rawPayloadBytes: Int
-        /// The name does not say what the header says.
+        /// Whether the file name disagrees with the header.
         public var isMisnamed: Bool
-        /// Empty unless asked for.
+        /// Empty unless record detail was requested.
         public var records: [RecordReport]
     }
 
+    /// The result of checking the log, and the location of any damage.
     public struct Verdict: Codable, Hashable, Sendable {
         public enum Kind: String, Codable, Sendable {
-            /// Every byte is as it was written.
+            /// The log is intact.
             case clean
-            /// The last write was interrupted; a start drops it.
+            /// The last write was interrupted and will be dropped at startup.
             case tornTail
-            /// A start would refuse this log.
+            /// A node would refuse to start with this log.
             case corrupt
             /// No log, or one that cannot be read.
             case unreadable
@@ -101,7 +108,7 @@ public struct LogInspection: Codable, Hashable, Sendable {
 }
 
 extension LogInspection {
-    /// One line per segment, record and entry, the verdict last.
+    /// The report as text, with one line per segment, record and entry, followed by the check result.
     public var text: String {
         var lines = ["log in \(directory)"]
         if let identity {
@@ -139,7 +146,7 @@ extension LogInspection {
     private static func line(_ record: RecordReport) -> String {
         var text = "@\(record.offset) \(record.type) \(record.storedBytes) bytes, writer term \(record.writerTerm)"
         if let state = record.hardState { text += ": \(line(state))" }
-        if let from = record.truncateFrom { text += ": entries from \(from) are gone" }
+        if let from = record.truncateFrom { text += ": entries from \(from) are truncated" }
         if let base = record.base { text += ": the log begins after \(base.index)@\(base.term)" }
         return text + (record.endsBatch ? " ·" : "")
     }

@@ -1,19 +1,22 @@
-/// Looks at a log without touching it: what `mneme log inspect` prints.
+/// Produces the report for `mneme log inspect` without modifying or locking the log.
 ///
-/// This code owns the walk over all segments, also over those that recovery would refuse. It must never write, lock, or
-/// judge by other rules than a start does: the verdict comes from `LogReplay` itself.
+/// It reads all segments, including those that recovery would reject. The check result comes from `LogReplay`, so it
+/// follows the same rules as startup.
 public enum LogInspector {
+    /// The most detailed level to include in a report.
     public enum Detail: Sendable, Comparable {
         case segments
         case records
         case entries
     }
 
+    /// Reads the whole log and reports its structure and any damage.
+    ///
     /// - Parameters:
-    ///   - disk: opened for inspection; a running node's directory may be looked at, its last write then counts as
-    ///     interrupted while it is under way.
-    ///   - detail: how far down the report goes. Entries cost memory in proportion to the log.
-    /// - Returns: always a report; what is wrong stands in its verdict.
+    ///   - disk: the directory, opened for inspection. On a running node, a write in progress is reported as
+    ///     interrupted.
+    ///   - detail: the level of detail. Listing entries takes memory proportional to the size of the log.
+    /// - Returns: a report, even on failure. Problems are described in its `verdict`.
     public static func inspect(disk: any Disk, detail: Detail = .entries) -> LogInspection {
         var inspection = LogInspection(
             directory: disk.path, identity: nil, segments: [],
@@ -71,7 +74,7 @@ public enum LogInspector {
 
     private static func verdict(_ replay: LogReplay) -> LogInspection.Verdict {
         guard replay.lastDecision == .torn, let scan = replay.lastScan else {
-            return .init(kind: .clean, message: "all \(replay.segments.count) segments are whole")
+            return .init(kind: .clean, message: "all \(replay.segments.count) segments are intact")
         }
         let file = replay.segments.last?.fileName
         return .init(
@@ -138,7 +141,7 @@ public enum LogInspector {
             codec = "unknown"
             rawBytes = entry.payload.count
         }
-        // Only commands travel in an envelope; a configuration has an encoding of its own.
+        // Only commands have a compression envelope. Configurations use their own encoding.
         if entry.kind == .command, !entry.payload.isEmpty {
             let envelope = Array(bytes[entry.payload].prefix(EntryCompression.headerBytes))
             do throws(EntryCompressionError) {
@@ -146,7 +149,7 @@ public enum LogInspector {
                 codec = "\(header.codec)"
                 rawBytes = header.rawBytes
             } catch {
-                // The log carries any bytes; that these are no envelope is what "unknown" says.
+                // The log can store arbitrary bytes, so a payload without a valid envelope is reported as "unknown".
             }
         }
         return .init(

@@ -1,7 +1,7 @@
-/// The steps from a directory to a log that may be written: identity, replay, repair of an interrupted write.
+/// Opens a log for writing: checks the identity, replays the segments and repairs an interrupted write.
 ///
-/// This code owns the only writes that recovery makes: zeroing the place of an interrupted batch and writing the last
-/// batch again. It must never make them before the whole log was verified.
+/// The repair zeroes the interrupted batch and rewrites the last complete one. Nothing may be written until the whole
+/// log has been verified.
 struct LogOpening {
     let disk: any Disk
     let identity: LogIdentity
@@ -10,7 +10,7 @@ struct LogOpening {
     let mayCreate: Bool
 
     func run() throws(LogError) -> (WriteAheadLog, LogRecovery) {
-        // 1. Whose directory is it? Before anything is read or removed.
+        // 1. Check the directory's identity before reading or removing anything else.
         let recorded = try MetaFile.read(disk: disk)
         if let recorded, recorded != identity {
             throw .identityMismatch(path: disk.path, file: MetaFile.name, expected: identity, found: recorded)
@@ -22,7 +22,7 @@ struct LogOpening {
             guard recorded == nil else {
                 throw .corrupt(
                     file: MetaFile.name, offsetBytes: 0, index: nil,
-                    reason: "the directory is that of \(identity), but its log segments are gone")
+                    reason: "the directory belongs to \(identity), but its log segments are missing")
             }
             guard mayCreate else { throw .missing(path: disk.path) }
             try SegmentStore.removeTemporaryFiles(disk)
@@ -30,7 +30,7 @@ struct LogOpening {
         }
         try replay.run(knownDurable: knownDurable)
         if recorded == nil { try Self.requireUnused(replay) }
-        // 3. Now the directory is known to be ours and whole.
+        // 3. The directory belongs to this node and is intact, so it may be modified.
         try SegmentStore.removeTemporaryFiles(disk)
         if recorded == nil { try MetaFile.create(identity, disk: disk) }
         let log = try openSegments(replay)
@@ -39,15 +39,15 @@ struct LogOpening {
         return (log, recovery)
     }
 
-    /// The first segment comes before `meta`, so that `meta` proves a log was there. Without `meta` only the very first,
-    /// still empty segment is explained by an interrupted creation.
+    /// Checks that a log without `meta` is the result of an interrupted creation, meaning that it has only an empty
+    /// first segment. That segment is written before `meta`, so `meta` proves that a log existed.
     static func requireUnused(_ replay: LogReplay) throws(LogError) {
         guard replay.segments.count == 1, replay.segments[0].header.sequence == 1,
             replay.lastScan?.records.isEmpty == true
         else {
             throw .corrupt(
                 file: MetaFile.name, offsetBytes: 0, index: nil,
-                reason: "the file is missing although the directory holds a log that was in use")
+                reason: "the file is missing, but the directory contains a log that has been used")
         }
     }
 
@@ -76,7 +76,8 @@ struct LogOpening {
                 let file = try disk.open(segment.fileName, mode: .existing)
                 segments.append(LogSegment(header: segment.header, fileName: segment.fileName, file: file))
             }
-            // A rename whose directory sync failed in the last run is visible but not durable yet.
+            // If the directory sync after a rename failed in the previous run, the rename is visible but not yet
+            // durable.
             try disk.syncDirectory()
         } catch {
             throw .disk(error)
@@ -88,8 +89,8 @@ struct LogOpening {
             extents: replay.extents, writeOffset: end, chain: replay.chain)
     }
 
-    /// Writes the last batch again and zeros what may follow it, then syncs. After a failed sync and a restart the page
-    /// cache may show what the disk does not hold (Rebello et al., ATC'20); from here on it does.
+    /// Rewrites the last batch, zeroes the region after it, and syncs. After a failed sync and a restart, the page
+    /// cache may hold data that is not on disk (Rebello et al., ATC'20). Rewriting the batch makes it durable.
     /// - Returns: bytes of an interrupted batch that were dropped.
     private func repair(_ log: WriteAheadLog, _ replay: LogReplay) throws(LogError) -> UInt64 {
         guard let scan = replay.lastScan, let segment = log.segments.last else { return 0 }
@@ -118,9 +119,9 @@ struct LogOpening {
         }
     }
 
-    /// Invariant 3: the term is never below the last entry's (catalogue bug 3). An interrupted request may leave entries
-    /// whose hard state did not make it; nothing of it was acknowledged, and no vote can have been given in that term,
-    /// for a vote is durable before it is sent.
+    /// Completes recovery, raising the term to that of the last entry if necessary (invariant 3, catalogue bug 3). An
+    /// interrupted request may have persisted entries without their hard state. That is safe, because none of it was
+    /// acknowledged, and a vote in that term would have been durable before it was sent.
     private func finish(
         _ log: WriteAheadLog, _ replay: LogReplay, tornBytes: UInt64
     ) throws(LogError) -> LogRecovery {
@@ -129,7 +130,7 @@ struct LogOpening {
         if lastTerm > hardState.term { hardState = HardState(term: lastTerm, vote: nil, commit: hardState.commit) }
         hardState.commit = min(max(hardState.commit, log.state.base.index), log.state.lastIndex)
         if hardState != log.state.hardState { try log.appendRecovered(hardState) }
-        // What a compaction or a reset could not finish.
+        // Remove the segments left by an interrupted compaction or reset.
         try log.removeUnusedSegments()
         return LogRecovery(
             hardState: hardState, base: log.state.base, termRuns: log.state.termRuns, lastIndex: log.state.lastIndex,

@@ -1,31 +1,31 @@
-/// Sizes of the log on disk, and its one source of randomness.
-///
-/// This code owns the limits and the check that they fit together. It must never hold a default that means "unlimited".
+/// The size limits and disk space thresholds of the write-ahead log. No default may mean "unlimited".
 public struct LogOptions: Sendable {
     /// Size of every new segment file, header page included. A multiple of 4096.
     public var segmentBytes: Int
-    /// Largest record body; an entry whose payload and 32 fixed bytes exceed it is refused.
+    /// The maximum size of a record body. An entry is rejected if its payload plus 32 fixed bytes exceeds it.
     public var recordBytesMax: Int
-    /// Entries are cut into records of about this many bytes, so that a reader needs not verify megabytes for one entry.
+    /// Entries are split into records of about this size, so that reading one entry does not require verifying
+    /// megabytes.
     public var recordBytesTarget: Int
-    /// Largest write made durable by one sync, and so the largest region that an interrupted write can damage.
+    /// The maximum size of a write covered by one sync, and therefore of the region that an interrupted write can
+    /// damage.
     public var batchBytesMax: Int
-    /// Distance between two remembered entry positions of the in-memory read index.
+    /// The distance between two offsets in the in-memory read index.
     public var readIndexSpacingBytes: Int
-    /// Segment files kept ready beside the spare, so that votes and what was accepted already find room when somebody
-    /// else fills the disk. Each takes `segmentBytes` of it. 0 to 8.
+    /// The number of preallocated segments in addition to the spare, from 0 to 8. They let the node persist votes and
+    /// accepted entries when another process fills the disk. Each takes `segmentBytes`.
     public var reserveSegments: Int
-    /// With fewer bytes free on the log's file system the node takes no new entries; nil: four segments. It has to cover
-    /// what entries that are accepted already still cost: log, state machine, checkpoint.
+    /// The low watermark: the node rejects new entries when the log's file system has less free space. nil means four
+    /// segments. It must cover the log, state machine and checkpoint space needed by entries that are already accepted.
     public var storageLowBytes: UInt64?
-    /// With so many bytes free, and all segment files ready again, it takes entries again; nil: half more than the low
-    /// mark. Above the low mark, so that a disk at its edge does not switch to and fro.
+    /// The resume watermark: the node accepts entries again when this much is free and all spare segments are
+    /// allocated. nil means 1.5 times the low watermark. The gap between the two prevents flapping.
     public var storageRoomBytes: UInt64?
-    /// The free space is asked for after every so many bytes written, besides once a second.
+    /// Free space is checked whenever this many bytes have been written, and also once a second.
     public var storageCheckBytes: Int
-    /// A cut leaves entries of at most about this many bytes for followers that were away.
+    /// The approximate maximum size of the entries that a compaction retains for lagging followers.
     public var keepBytesMax: UInt64 = 1 << 30
-    /// Gives the salt of each new segment. Not a secret; it only has to differ from file to file.
+    /// Generates the salt for each new segment. The salt is not secret and only needs to differ between files.
     public var makeSalt: @Sendable () -> UInt64
 
     public init(
@@ -49,9 +49,9 @@ public struct LogOptions: Sendable {
         self.makeSalt = makeSalt
     }
 
-    /// The low mark in force.
+    /// The effective low watermark.
     public var lowMarkBytes: UInt64 { storageLowBytes ?? 4 * UInt64(max(0, segmentBytes)) }
-    /// The mark at which entries are taken again.
+    /// The effective resume watermark.
     public var roomMarkBytes: UInt64 { storageRoomBytes ?? max(lowMarkBytes, min(lowMarkBytes, 1 << 50) / 2 * 3) }
 
     /// - Throws: `LogError.invalidOptions` naming the option and its limit.
@@ -61,12 +61,15 @@ public struct LogOptions: Sendable {
         }
         try require(
             segmentBytes % SegmentHeader.pageBytes == 0 && segmentBytes >= 2 * SegmentHeader.pageBytes,
-            "segmentBytes (\(segmentBytes)) must be a multiple of \(SegmentHeader.pageBytes), at least two of them")
+            "segmentBytes (\(segmentBytes)) must be a multiple of \(SegmentHeader.pageBytes) and at least twice that")
         try require(
             segmentBytes <= 1 << 30, "segmentBytes (\(segmentBytes)) must not exceed \(1 << 30)")
         try require(
             recordBytesMax >= 64 && recordBytesMax + RecordHeader.encodedBytes <= batchBytesMax,
-            "recordBytesMax (\(recordBytesMax)) must be at least 64 and leave 48 bytes of batchBytesMax (\(batchBytesMax))"
+            """
+            recordBytesMax (\(recordBytesMax)) must be at least 64, and at least 48 less than batchBytesMax \
+            (\(batchBytesMax))
+            """
         )
         try require(
             recordBytesMax + RecordHeader.encodedBytes + 8 <= segmentBytes - SegmentHeader.pageBytes,
@@ -78,8 +81,11 @@ public struct LogOptions: Sendable {
             (0...8).contains(reserveSegments), "reserveSegments (\(reserveSegments)) must be 0 to 8")
         try require(
             lowMarkBytes <= 1 << 50 && roomMarkBytes <= 1 << 50 && roomMarkBytes >= lowMarkBytes,
-            "storageRoomBytes (\(roomMarkBytes)) must not be less than storageLowBytes (\(lowMarkBytes)), and neither "
-                + "more than \(UInt64(1) << 50)")
+            """
+            storageResumeBytes (\(roomMarkBytes)) must not be less than storageLowBytes (\(lowMarkBytes)), and neither \
+            may exceed \(UInt64(1) << 50)
+            """
+        )
         try require(storageCheckBytes > 0, "storageCheckBytes (\(storageCheckBytes)) must be positive")
     }
 }

@@ -1,8 +1,7 @@
-// Replays the segments of a directory in memory, one after the other, and says where the log ends. Recovery and
-// inspection both run on it, so that `inspect` shows exactly what a start would do.
+// Replays a directory's segments in order to find where the log ends. Recovery and inspection share this code, so
+// `inspect` shows exactly what startup would do.
 //
-// This code owns the checks from segment to segment (sequence, chain, contiguity). It must never change a byte on
-// disk.
+// It checks the sequence numbers, checksum chain and contiguity across segments, and never writes to disk.
 
 /// A segment file whose header page was read and verified.
 struct LoadedSegment {
@@ -46,7 +45,7 @@ struct LogReplay {
         }
     }
 
-    /// Files whose name does not say what their header says. Harmless, worth a line in the process log.
+    /// Files whose name disagrees with their header. This is harmless but should be logged.
     var misnamedFiles: [String] { segments.filter { $0.fileName != $0.header.fileName }.map(\.fileName) }
 
     func checkIdentity(_ identity: LogIdentity) throws(LogError) {
@@ -57,7 +56,7 @@ struct LogReplay {
     }
 
     /// Replays all segments.
-    /// - Parameter knownDurable: an index that is certainly durable in this log: what the state machine has applied.
+    /// - Parameter knownDurable: the state machine's applied index, which must have been durable in this log.
     mutating func run(knownDurable: LogIndex) throws(LogError) {
         for number in segments.indices { try replay(segment: number, knownDurable: knownDurable) }
         try finish()
@@ -76,12 +75,12 @@ struct LogReplay {
         for record in scan.records { try apply(record, in: segment) }
         chain = scan.chain
         let exceeds = scan.dirtyEndOffset > scan.endOffset + segment.header.batchBytesMax
-        let facts = RecoveryFacts(
+        let observed = RecoveryFacts(
             isLastSegment: number == segments.count - 1, isZeroToEnd: scan.isZeroToEnd, hasOpenBatch: scan.hasOpenBatch,
             hasLaterBatch: scan.hasLaterBatch, isBelowKnownDurable: state.lastIndex < knownDurable,
             exceedsBatch: exceeds, isSectorShaped: scan.isSectorShaped, isCutShort: scan.isCutShort,
             isNonsense: scan.violation != nil)
-        lastDecision = RecoveryTable.decide(facts)
+        lastDecision = RecoveryTable.decide(observed)
         if case .corrupt(let why) = lastDecision {
             let first = indexAtStop(scan)
             throw .corrupt(
@@ -90,13 +89,16 @@ struct LogReplay {
         }
     }
 
-    /// Checks what only the whole log can show.
+    /// Checks that no segments are missing at the start of the log, which is known only after all have been replayed.
     private func finish() throws(LogError) {
         guard let first = segments.first, state.heldFrom > state.base.index.next else { return }
         throw corrupt(
             first, 0,
-            "the log begins after index \(state.base.index.rawValue), but its oldest segment begins with index "
-                + "\(state.heldFrom.rawValue): segments in between are gone")
+            """
+            the log begins after index \(state.base.index.rawValue), but its oldest segment begins with index \
+            \(state.heldFrom.rawValue): the segments in between are missing
+            """
+        )
     }
 
     private mutating func enter(_ number: Int) throws(LogError) {
@@ -108,11 +110,14 @@ struct LogReplay {
             guard header.sequence == before.header.sequence + 1 else {
                 throw corrupt(
                     segments[number], 0,
-                    "its sequence is \(header.sequence), the one before, \(before.fileName), has "
-                        + "\(before.header.sequence)")
+                    """
+                    its sequence number is \(header.sequence), but the previous segment \(before.fileName) has \
+                    \(before.header.sequence)
+                    """
+                )
             }
             guard header.previousChain == chain else {
-                throw corrupt(segments[number], 0, "it does not continue the chain of \(before.fileName)")
+                throw corrupt(segments[number], 0, "it does not continue the checksum chain of \(before.fileName)")
             }
             if !header.isReset, header.previous != state.last || header.base != state.base {
                 throw corrupt(
@@ -120,7 +125,8 @@ struct LogReplay {
                     "it continues after \(header.previous), but \(before.fileName) ends with \(state.last)")
             }
             guard header.hardState == state.hardState else {
-                throw corrupt(segments[number], 0, "its hard state is not the one \(before.fileName) ends with")
+                throw corrupt(
+                    segments[number], 0, "its hard state differs from the last hard state in \(before.fileName)")
             }
         }
         if header.isReset {
@@ -142,7 +148,7 @@ struct LogReplay {
             bytes: UInt64(record.header.storedBytes))
     }
 
-    /// The index of the next entry at the place where the scan stopped.
+    /// Returns the index of the entry expected at the offset where the scan stopped.
     private func indexAtStop(_ scan: SegmentScan) -> LogIndex {
         var index = state.lastIndex.next
         for record in scan.openRecords {

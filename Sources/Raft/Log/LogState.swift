@@ -1,10 +1,9 @@
-// What the log holds, without the entries: base, terms, last index, hard state. The same steps serve the running log
-// and recovery, so that what was written is read back by the rules it was written by.
+// The log's metadata: base, terms, last index and hard state. The running log and recovery share this code, so records
+// are validated by the same rules when they are written and read.
 //
-// This code owns the rules for what may follow what. It must never do I/O, or accept a step that breaks invariants 2,
-// 3, 4 or 7.
+// It does no I/O, and rejects any record that would violate invariant 2, 3, 4 or 7.
 
-/// A step that no correct log contains.
+/// A record that cannot occur in a valid log.
 struct LogViolation: Error, Hashable, Sendable {
     var reason: String
 }
@@ -16,21 +15,21 @@ struct LogState: Hashable, Sendable {
     /// Runs of equal terms from `base.index + 1` to `lastIndex`, ascending.
     var termRuns: [TermRun] = []
     var lastIndex = LogIndex.zero
-    /// First index whose bytes the present files can hold. Beyond `base.index + 1` only while a compacted log is replayed,
-    /// before the record that moved the base is reached.
+    /// The first index that the existing files can contain. It exceeds `base.index + 1` only during replay of a
+    /// compacted log, until the record that moved the base is reached.
     var heldFrom = LogIndex(1)
 
     init() {}
 
-    /// The state at the start of the oldest segment there is.
+    /// Creates the state at the start of the oldest remaining segment.
     init(startOf header: SegmentHeader) {
         hardState = header.hardState
         base = header.base
         lastIndex = header.previous.index
         heldFrom = header.previous.index.next
         guard lastIndex > base.index else { return }
-        // The terms in between went with their segments. The base's term is a safe lower bound for them: the record
-        // that moves the base beyond them must follow, or recovery refuses the log.
+        // The terms in between were deleted with their segments. The base's term is a safe lower bound for them. A
+        // later record must move the base past them, or recovery rejects the log.
         termRuns = [TermRun(term: base.term, first: base.index.next)]
         if header.previous.term != base.term {
             if lastIndex == base.index.next { termRuns = [] }
@@ -81,10 +80,10 @@ struct LogState: Hashable, Sendable {
     private mutating func setHardState(_ state: HardState) throws(LogViolation) {
         guard state.term >= hardState.term else {
             throw LogViolation(
-                reason: "the term would go back from \(hardState.term.rawValue) to \(state.term.rawValue)")
+                reason: "the term would decrease from \(hardState.term.rawValue) to \(state.term.rawValue)")
         }
         if state.term == hardState.term, let vote = hardState.vote, state.vote != vote {
-            let new = state.vote.map { "\($0)" } ?? "nobody"
+            let new = state.vote.map { "\($0)" } ?? "none"
             throw LogViolation(reason: "the vote of term \(state.term.rawValue) would change from \(vote) to \(new)")
         }
         hardState = state
@@ -125,7 +124,7 @@ struct LogState: Hashable, Sendable {
         base = position
     }
 
-    /// The whole log is replaced by a snapshot at `position`.
+    /// Replaces the whole log with a snapshot at `position`.
     mutating func reset(to position: LogPosition) {
         base = position
         lastIndex = position.index

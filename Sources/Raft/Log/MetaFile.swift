@@ -1,8 +1,6 @@
-/// The file `meta`, which says whose log a directory holds.
+/// The `meta` file, which records the identity of a log directory. It is never rewritten.
 ///
-/// The file `meta` must never be rewritten once it exists.
-///
-/// `meta`: magic 8 · version 4 · zero 4 · cluster 16 · node 8 · incarnation 8 · zero 12 · CRC32C 4.
+/// Layout in bytes: magic 8 · version 4 · zero 4 · cluster 16 · node 8 · incarnation 8 · zero 12 · CRC32C 4.
 enum MetaFile {
     static let name = "meta"
     static let temporaryName = "meta.tmp"
@@ -31,7 +29,9 @@ enum MetaFile {
         guard bytes.count == encodedBytes else {
             throw corrupt("the file has \(bytes.count) bytes instead of \(encodedBytes)")
         }
-        guard bytes.loadUInt64(at: 0) == magic else { throw corrupt("it does not begin like a file of this program") }
+        guard bytes.loadUInt64(at: 0) == magic else {
+            throw corrupt("it does not start with the magic number of a meta file")
+        }
         let version = bytes.loadUInt32(at: 8)
         guard version == formatVersion else {
             throw .unsupportedVersion(file: name, version: version, supported: formatVersion)
@@ -56,7 +56,7 @@ enum MetaFile {
         return try decode(bytes)
     }
 
-    /// Writes the file so that after a crash it is there whole or not at all.
+    /// Writes the file atomically, so that after a crash it is either complete or absent.
     static func create(_ identity: LogIdentity, disk: any Disk) throws(LogError) {
         do throws(DiskError) {
             let file = try disk.open(temporaryName, mode: .createNew)

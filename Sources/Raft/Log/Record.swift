@@ -1,7 +1,6 @@
-// What a segment holds after its header: records. This file says what kinds there are and what their bytes are.
+// The types and binary layout of the records that follow a segment's header.
 //
-// This code owns the record header and the record bodies. It must never interpret a body whose checksum was not
-// verified.
+// A record body must never be interpreted before its checksum has been verified.
 
 /// Raw values are part of the disk format.
 enum RecordType: UInt8, Sendable, CaseIterable {
@@ -9,11 +8,11 @@ enum RecordType: UInt8, Sendable, CaseIterable {
     case entries = 1
     /// Term, vote and commit hint, always together (catalogue bug 1).
     case hardState = 2
-    /// Every entry at or above an index is gone (catalogue bugs 61, 66).
+    /// Removes every entry at or above an index (catalogue bugs 61, 66).
     case truncate = 3
     /// The log now begins after a position.
     case base = 4
-    /// Everything before this record is durable: narrows down what an interrupted write can explain.
+    /// Marks everything before this record as durable, so that damage before it cannot be mistaken for a torn write.
     case mark = 5
 }
 
@@ -48,7 +47,7 @@ enum LogRecord: Sendable {
     /// Bytes on disk: header, body, padding to eight.
     var storedBytes: Int { RecordHeader.encodedBytes + RecordHeader.paddedBytes(body: bodyBytes) }
 
-    /// The index this record is about.
+    /// The index stored in the record's header.
     var firstIndex: LogIndex {
         switch self {
         case .entries(let entries): entries.first?.index ?? .zero
@@ -80,7 +79,7 @@ enum LogRecord: Sendable {
     }
 }
 
-/// What a record means for the log as a whole, without payloads.
+/// A record's effect on the log's metadata, without payloads.
 enum RecordEffect: Hashable, Sendable {
     case entries(first: LogIndex, last: LogIndex, runs: [TermRun])
     case hardState(HardState)
@@ -89,81 +88,85 @@ enum RecordEffect: Hashable, Sendable {
     case mark
 }
 
-/// 48 bytes before each body. All offsets are multiples of eight.
+/// The 48-byte header before each record body. Records start at multiples of eight bytes.
 struct RecordHeader: Hashable, Sendable {
     static let encodedBytes = 48
     static let lastOfBatchFlag: UInt8 = 1
 
     var bodyBytes: UInt32
-    /// Raw, so that a type of a later version can be named in the error.
+    /// The raw `RecordType`, so that an error can report an unknown type written by a later version.
     var type: UInt8
-    /// The batch (one write, one sync) ends here; a batch without such a record never counts.
+    /// Whether this record ends its batch (one write, one sync). A batch without such a record is incomplete and is not
+    /// replayed.
     var isLastOfBatch: Bool
     var firstIndex: LogIndex
     var count: UInt32
     /// Bytes from the first record of the batch to this one. A valid record proves that everything before its batch
     /// was durable, because only one batch is in flight at a time.
     var batchOffsetBytes: UInt32
-    /// The writer's term, for people who read the file.
+    /// The writer's term, for debugging only.
     var writerTerm: Term
     var bodyChecksum: UInt32
     var chain: UInt32
 
-    /// Bytes the chain runs over.
+    /// The number of header bytes covered by the checksum chain.
     private static let chainedBytes = 36
 
+    /// Encodes `header` into `bytes` at `offset`.
+    ///
     /// - Parameters:
-    ///   - offset: where in the file the record stands; part of the checksum.
-    ///   - previousChain: chain value of the record before.
+    ///   - fileOffset: the record's offset in the file, which the checksum covers.
+    ///   - previousChain: the chain value of the previous record.
     /// - Returns: the chain value of this record.
     static func store(
-        _ header: RecordHeader, into bytes: UnsafeMutableRawBufferPointer, at place: Int, fileOffset: UInt64,
+        _ header: RecordHeader, into bytes: UnsafeMutableRawBufferPointer, at offset: Int, fileOffset: UInt64,
         previousChain: UInt32, seed: UInt32
     ) -> UInt32 {
-        bytes.store(header.bodyBytes, at: place)
-        bytes[place + 4] = header.type
-        bytes[place + 5] = header.isLastOfBatch ? lastOfBatchFlag : 0
-        bytes.store(header.firstIndex.rawValue, at: place + 8)
-        bytes.store(header.count, at: place + 16)
-        bytes.store(header.batchOffsetBytes, at: place + 20)
-        bytes.store(header.writerTerm.rawValue, at: place + 24)
-        bytes.store(header.bodyChecksum, at: place + 32)
-        let chained = UnsafeRawBufferPointer(rebasing: bytes[place..<(place + chainedBytes)])
+        bytes.store(header.bodyBytes, at: offset)
+        bytes[offset + 4] = header.type
+        bytes[offset + 5] = header.isLastOfBatch ? lastOfBatchFlag : 0
+        bytes.store(header.firstIndex.rawValue, at: offset + 8)
+        bytes.store(header.count, at: offset + 16)
+        bytes.store(header.batchOffsetBytes, at: offset + 20)
+        bytes.store(header.writerTerm.rawValue, at: offset + 24)
+        bytes.store(header.bodyChecksum, at: offset + 32)
+        let chained = UnsafeRawBufferPointer(rebasing: bytes[offset..<(offset + chainedBytes)])
         let chain = chained.checksum(seed: previousChain)
-        bytes.store(chain, at: place + 36)
-        bytes.store(UInt32(fileOffset / 8), at: place + 40)
-        let covered = UnsafeRawBufferPointer(rebasing: bytes[place..<(place + 44)])
-        bytes.store(covered.checksum(seed: seed), at: place + 44)
+        bytes.store(chain, at: offset + 36)
+        bytes.store(UInt32(fileOffset / 8), at: offset + 40)
+        let covered = UnsafeRawBufferPointer(rebasing: bytes[offset..<(offset + 44)])
+        bytes.store(covered.checksum(seed: seed), at: offset + 44)
         return chain
     }
 
-    /// The header at `place`, or nil when those bytes are not a record of this file at this offset.
-    static func load(_ bytes: [UInt8], at place: Int, fileOffset: UInt64, seed: UInt32) -> RecordHeader? {
-        guard place >= 0, place + encodedBytes <= bytes.count else { return nil }
-        // The cheap test first: a search over damaged bytes calls this every eight bytes.
-        guard bytes.loadUInt32(at: place + 40) == UInt32(truncatingIfNeeded: fileOffset / 8) else { return nil }
-        guard bytes.loadUInt32(at: place + 44) == bytes.checksum(seed: seed, in: place..<(place + 44)) else {
+    /// Decodes the header at `offset`, or returns nil if the bytes are not a record of this file at this file offset.
+    static func load(_ bytes: [UInt8], at offset: Int, fileOffset: UInt64, seed: UInt32) -> RecordHeader? {
+        guard offset >= 0, offset + encodedBytes <= bytes.count else { return nil }
+        // Do the cheap check first, because a search through damaged data calls this every eight bytes.
+        guard bytes.loadUInt32(at: offset + 40) == UInt32(truncatingIfNeeded: fileOffset / 8) else { return nil }
+        guard bytes.loadUInt32(at: offset + 44) == bytes.checksum(seed: seed, in: offset..<(offset + 44)) else {
             return nil
         }
         return RecordHeader(
-            bodyBytes: bytes.loadUInt32(at: place), type: bytes[place + 4],
-            isLastOfBatch: bytes[place + 5] & lastOfBatchFlag != 0,
-            firstIndex: LogIndex(bytes.loadUInt64(at: place + 8)), count: bytes.loadUInt32(at: place + 16),
-            batchOffsetBytes: bytes.loadUInt32(at: place + 20), writerTerm: Term(bytes.loadUInt64(at: place + 24)),
-            bodyChecksum: bytes.loadUInt32(at: place + 32), chain: bytes.loadUInt32(at: place + 36))
+            bodyBytes: bytes.loadUInt32(at: offset), type: bytes[offset + 4],
+            isLastOfBatch: bytes[offset + 5] & lastOfBatchFlag != 0,
+            firstIndex: LogIndex(bytes.loadUInt64(at: offset + 8)), count: bytes.loadUInt32(at: offset + 16),
+            batchOffsetBytes: bytes.loadUInt32(at: offset + 20), writerTerm: Term(bytes.loadUInt64(at: offset + 24)),
+            bodyChecksum: bytes.loadUInt32(at: offset + 32), chain: bytes.loadUInt32(at: offset + 36))
     }
 
     /// Whether the stored chain value follows from `previousChain`.
-    func continues(_ previousChain: UInt32, bytes: [UInt8], at place: Int) -> Bool {
-        bytes.checksum(seed: previousChain, in: place..<(place + Self.chainedBytes)) == chain
+    func continues(_ previousChain: UInt32, bytes: [UInt8], at offset: Int) -> Bool {
+        bytes.checksum(seed: previousChain, in: offset..<(offset + Self.chainedBytes)) == chain
     }
 
     var storedBytes: Int { Self.encodedBytes + Self.paddedBytes(body: Int(bodyBytes)) }
 
-    /// A body is followed by one to eight bytes, zeros and then `endMark`, up to a multiple of eight. So the piece of a
-    /// record in its last sector is never all zero, which is what a sector that was not written looks like.
+    /// Returns the body size padded to a multiple of eight. The padding is one to eight bytes: zeros followed by
+    /// `endMark`. The record's part of its last sector is therefore never all zero, which distinguishes it from an
+    /// unwritten sector.
     static func paddedBytes(body: Int) -> Int { (body + 8) & ~7 }
-    /// A record without a body.
+    /// The size of a record without a body.
     static let storedBytesMin = encodedBytes + paddedBytes(body: 0)
     static let endMark: UInt8 = 0xA5
 }

@@ -1,7 +1,6 @@
-/// Turns the records of one group commit into the one buffer that is written with one call.
+/// Encodes the records of one group commit into a single buffer for one write call.
 ///
-/// This code owns the order of bytes inside a batch. It must never grow its buffer while encoding; the size is known
-/// before.
+/// The size is known in advance, so the buffer never grows during encoding.
 struct RecordBatch {
     private(set) var records: [LogRecord] = []
     private(set) var storedBytes = 0
@@ -15,41 +14,43 @@ struct RecordBatch {
 
     struct Encoded {
         var bytes: [UInt8]
-        /// Where each record stands in the file.
+        /// The file offset of each record.
         var offsets: [UInt64]
         /// Chain value of the last record.
         var chain: UInt32
     }
 
+    /// Encodes the batch and computes its checksums.
+    ///
     /// - Parameters:
-    ///   - offset: where in the segment file the batch will stand.
-    ///   - chain: chain value of the record before.
-    ///   - seed: start value of the segment's checksums.
-    ///   - writerTerm: term of the writer, for people.
+    ///   - offset: the offset in the segment file at which the batch will be written.
+    ///   - chain: the chain value of the previous record.
+    ///   - seed: the segment's checksum seed.
+    ///   - writerTerm: the writer's term, for debugging only.
     func encode(atBytes offset: UInt64, chain: UInt32, seed: UInt32, writerTerm: Term) -> Encoded {
         var offsets: [UInt64] = []
         offsets.reserveCapacity(records.count)
         var chain = chain
         var bytes = [UInt8](repeating: 0, count: storedBytes)
         bytes.withUnsafeMutableBytes { buffer in
-            var place = 0
+            var cursor = 0
             for (number, record) in records.enumerated() {
-                let bodyStart = place + RecordHeader.encodedBytes
+                let bodyStart = cursor + RecordHeader.encodedBytes
                 let bodyEnd = Self.store(record, into: buffer, at: bodyStart)
                 let next = bodyStart + RecordHeader.paddedBytes(body: bodyEnd - bodyStart)
                 buffer[next - 1] = RecordHeader.endMark
-                // The padding is part of the checksum: no byte of a batch is without one.
+                // The checksum includes the padding, so that every byte of a batch is covered.
                 let body = UnsafeRawBufferPointer(rebasing: buffer[bodyStart..<next])
                 let header = RecordHeader(
                     bodyBytes: UInt32(bodyEnd - bodyStart), type: record.type.rawValue,
                     isLastOfBatch: number == records.count - 1, firstIndex: record.firstIndex,
-                    count: UInt32(record.count), batchOffsetBytes: UInt32(place), writerTerm: writerTerm,
+                    count: UInt32(record.count), batchOffsetBytes: UInt32(cursor), writerTerm: writerTerm,
                     bodyChecksum: body.checksum(seed: seed), chain: 0)
-                let fileOffset = offset + UInt64(place)
+                let fileOffset = offset + UInt64(cursor)
                 chain = RecordHeader.store(
-                    header, into: buffer, at: place, fileOffset: fileOffset, previousChain: chain, seed: seed)
+                    header, into: buffer, at: cursor, fileOffset: fileOffset, previousChain: chain, seed: seed)
                 offsets.append(fileOffset)
-                place = next
+                cursor = next
             }
         }
         return Encoded(bytes: bytes, offsets: offsets, chain: chain)
@@ -58,9 +59,9 @@ struct RecordBatch {
     private static func store(_ record: LogRecord, into buffer: UnsafeMutableRawBufferPointer, at start: Int) -> Int {
         switch record {
         case .entries(let entries):
-            var place = start
-            for entry in entries { place = EntryBody.store(entry, into: buffer, at: place) }
-            return place
+            var cursor = start
+            for entry in entries { cursor = EntryBody.store(entry, into: buffer, at: cursor) }
+            return cursor
         case .hardState(let state):
             HardStateBody.store(state, into: buffer, at: start)
             return start + HardStateBody.encodedBytes

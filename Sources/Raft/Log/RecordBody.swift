@@ -1,8 +1,8 @@
-// The bodies of records: entries, hard state, positions.
+// Encoding and decoding of record bodies: entries, hard state and positions.
 //
-// This code must never trust a count or a length before comparing it with the bytes there are.
+// Every count and length must be checked against the available bytes before it is used.
 
-/// term 8 · hasVote 8 · vote 8 · commit 8.
+/// The encoding of a hard state. Layout in bytes: term 8 · hasVote 8 · vote 8 · commit 8.
 enum HardStateBody {
     static let encodedBytes = 32
 
@@ -24,7 +24,7 @@ enum HardStateBody {
     }
 }
 
-/// term 8 · origin 8 · nonce 8 · payloadBytes 4 · kind 1 · zero 3 · payload.
+/// The encoding of an entry. Layout in bytes: term 8 · origin 8 · nonce 8 · payloadBytes 4 · kind 1 · zero 3 · payload.
 enum EntryBody {
     static let fixedBytes = 32
 
@@ -43,13 +43,13 @@ enum EntryBody {
     }
 }
 
-/// An entry inside verified bytes, its payload not yet copied out.
+/// A decoded entry whose payload has not been copied out of the verified buffer.
 struct StoredEntry: Hashable, Sendable {
     var index: LogIndex
     var term: Term
     var kind: EntryKind
     var proposal: ProposalID
-    /// Where the payload stands in the array that was decoded.
+    /// The range of the payload in the decoded buffer.
     var payload: Range<Int>
 
     func entry(from bytes: [UInt8]) -> Entry {
@@ -58,11 +58,12 @@ struct StoredEntry: Hashable, Sendable {
 }
 
 extension LogIndex {
-    /// Beyond this an index is not believed: counting on from it must not overflow.
+    /// The highest index accepted from disk. The limit keeps index arithmetic from overflowing.
     static let storedMax = LogIndex(1 << 62)
 }
 
-/// A body whose checksum holds but whose content makes no sense: damage before the checksum, or a foreign writer.
+/// A record body with a valid checksum but invalid content. It was damaged before the checksum was computed, or written
+/// by another program.
 struct BodyViolation: Error, Hashable, Sendable {
     var reason: String
 }
@@ -106,7 +107,8 @@ enum RecordBody {
         return entries
     }
 
-    /// What a verified record does to the log. Unknown types are refused, never skipped: they may remove entries.
+    /// Decodes the effect of a verified record. Unknown types are rejected rather than skipped, because they might
+    /// remove entries.
     static func effect(
         _ bytes: [UInt8], in range: Range<Int>, header: RecordHeader
     ) throws(BodyViolation) -> RecordEffect {
@@ -114,7 +116,7 @@ enum RecordBody {
             throw BodyViolation(reason: "record type \(header.type) is unknown to this version of the program")
         }
         guard header.firstIndex <= LogIndex.storedMax else {
-            throw BodyViolation(reason: "the \(type) record names the absurd index \(header.firstIndex.rawValue)")
+            throw BodyViolation(reason: "the \(type) record has the out-of-range index \(header.firstIndex.rawValue)")
         }
         func expect(_ bodyBytes: Int) throws(BodyViolation) {
             guard range.count == bodyBytes else {
@@ -143,7 +145,7 @@ enum RecordBody {
             try expect(16)
             let index = LogIndex(bytes.loadUInt64(at: range.lowerBound))
             guard index <= LogIndex.storedMax, index.next == header.firstIndex else {
-                throw BodyViolation(reason: "a base record names two different places")
+                throw BodyViolation(reason: "the index in a base record's body does not match its header")
             }
             return .base(LogPosition(index: index, term: Term(bytes.loadUInt64(at: range.lowerBound + 8))))
         case .mark:

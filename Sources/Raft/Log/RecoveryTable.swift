@@ -1,43 +1,43 @@
-// What recovery concludes from what it sees where the valid records of a segment end. Data, not code: each row is one
-// rule with its reason; the first row that matches decides; a test proves that every combination of facts has a row.
+// The decision table that recovery applies where a segment's valid records end. Each row is one rule, and the first
+// matching row wins. A test checks that every combination of observations matches a row.
 //
-// This code owns the line between "a write was interrupted" and "the disk lost something". It must never call damage
-// torn that an interrupted write of this program cannot have made (Protocol-Aware Recovery, FAST'18, §3.3): a wrong
-// "torn" drops an acknowledged entry, a wrong "corrupt" only costs a restart by hand.
+// The table distinguishes torn writes from corruption. Damage counts as torn only if an interrupted write by this
+// program could have caused it (Protocol-Aware Recovery, FAST'18, §3.3). A wrong "torn" drops an acknowledged entry,
+// while a wrong "corrupt" only requires manual recovery.
 
-/// The observations.
+/// What the scan observed where a segment's valid records end.
 struct RecoveryFacts: Hashable, Sendable {
     /// No segment follows this one.
     var isLastSegment: Bool
     /// Everything from the first invalid record to the end of the file is zero.
     var isZeroToEnd: Bool
-    /// Valid records of a batch without its end stand before it.
+    /// Valid records of an incomplete batch precede the first invalid record.
     var hasOpenBatch: Bool
-    /// A valid record of a later batch stands beyond it.
+    /// A valid record of a later batch follows the first invalid record.
     var hasLaterBatch: Bool
     /// The state machine has applied an index at or beyond the first one that is missing here.
     var isBelowKnownDurable: Bool
-    /// Bytes that are not zero reach further than one batch can.
+    /// Nonzero bytes extend further than the maximum batch size.
     var exceedsBatch: Bool
-    /// A whole sector under the first invalid record is as it was before the batch.
+    /// A whole sector overlapping the first invalid record is still zero, as it was before the batch.
     var isSectorShaped: Bool
-    /// The first invalid record has no end, and nothing but zeros follows.
+    /// The first invalid record has no end mark, and only zeros follow.
     var isCutShort: Bool
-    /// The record's checksums hold but its content makes no sense.
+    /// The record's checksums are valid but its content is not.
     var isNonsense: Bool
 }
 
 enum RecoveryDecision: Hashable, Sendable {
-    /// The segment ends here; go on with the next one.
+    /// The segment ends here. Continue with the next one.
     case nextSegment
-    /// The log ends here, nothing is missing.
+    /// The log ends here and nothing is missing.
     case clean
-    /// The log ends here, before what the state machine has applied. Only an installed snapshot whose log reset was not
-    /// written yet explains that; the node compares and decides.
+    /// The log ends before the state machine's applied index. That is valid only if a snapshot was installed and the
+    /// log reset was not yet written, which the node checks.
     case endsBeforeState
-    /// The last batch was interrupted: drop it whole, zero its place, go on.
+    /// The last batch was interrupted. Drop the whole batch, zero its region and continue.
     case torn
-    /// Refuse, change nothing.
+    /// Refuse to start and change nothing.
     case corrupt(String)
 }
 
@@ -53,52 +53,52 @@ struct RecoveryRow: Sendable {
     var isNonsense: Bool?
     var decision: RecoveryDecision
 
-    func matches(_ facts: RecoveryFacts) -> Bool {
+    func matches(_ observed: RecoveryFacts) -> Bool {
         func agrees(_ wanted: Bool?, _ seen: Bool) -> Bool { wanted == nil || wanted == seen }
-        return agrees(isLastSegment, facts.isLastSegment) && agrees(isZeroToEnd, facts.isZeroToEnd)
-            && agrees(hasOpenBatch, facts.hasOpenBatch) && agrees(hasLaterBatch, facts.hasLaterBatch)
-            && agrees(isBelowKnownDurable, facts.isBelowKnownDurable) && agrees(exceedsBatch, facts.exceedsBatch)
-            && agrees(isSectorShaped, facts.isSectorShaped) && agrees(isCutShort, facts.isCutShort)
-            && agrees(isNonsense, facts.isNonsense)
+        return agrees(isLastSegment, observed.isLastSegment) && agrees(isZeroToEnd, observed.isZeroToEnd)
+            && agrees(hasOpenBatch, observed.hasOpenBatch) && agrees(hasLaterBatch, observed.hasLaterBatch)
+            && agrees(isBelowKnownDurable, observed.isBelowKnownDurable) && agrees(exceedsBatch, observed.exceedsBatch)
+            && agrees(isSectorShaped, observed.isSectorShaped) && agrees(isCutShort, observed.isCutShort)
+            && agrees(isNonsense, observed.isNonsense)
     }
 }
 
 enum RecoveryTable {
     static let rows: [RecoveryRow] = [
-        // 1. Checksums that hold over nonsense were computed over nonsense: not a matter of interrupted writes.
-        RecoveryRow(isNonsense: true, decision: .corrupt("a record with valid checksums makes no sense")),
-        // 2. A segment is left when the next batch does not fit: records, then zeros.
+        // 1. Valid checksums mean that the invalid content was written that way, so it is not an interrupted write.
+        RecoveryRow(isNonsense: true, decision: .corrupt("a record has valid checksums but invalid content")),
+        // 2. The writer moves to a new segment when the next batch does not fit, leaving records followed by zeros.
         RecoveryRow(isLastSegment: false, isZeroToEnd: true, hasOpenBatch: false, decision: .nextSegment),
-        // 3. A segment is begun only after the one before was synced to its end, so nothing in it can be torn.
+        // 3. A segment is started only after the previous one is fully synced, so only the last segment can be torn.
         RecoveryRow(
             isLastSegment: false, decision: .corrupt("a later segment exists, so this one was completely durable")),
-        // 4. A batch is begun only after the one before was synced, so what a later batch follows was durable.
+        // 4. A batch is started only after the previous one is synced, so everything before a later batch was durable.
         RecoveryRow(
             hasLaterBatch: true, decision: .corrupt("a later valid write follows, so this one was completely durable")),
-        // 5. The log ends, but the state machine is further. No half batch: an interrupted reset after a snapshot looks
-        //    like this, and nothing of the log itself is damaged.
+        // 5. The log ends cleanly but the state machine is ahead of it. An interrupted reset after a snapshot looks
+        //    like this, and the log itself is not damaged.
         RecoveryRow(isZeroToEnd: true, hasOpenBatch: false, isBelowKnownDurable: true, decision: .endsBeforeState),
-        // 6. The ordinary end.
+        // 6. The normal end of the log.
         RecoveryRow(isZeroToEnd: true, hasOpenBatch: false, decision: .clean),
         // 7. Entries are applied only once they are durable: the damaged batch cannot have been in flight.
         RecoveryRow(
             isBelowKnownDurable: true,
-            decision: .corrupt("the state machine has applied entries that should stand here, so they were durable")),
-        // 8. One write in flight, of bounded size: what lies further is not from it (catalogue bug 63).
+            decision: .corrupt("the state machine has applied the entries that belong here, so they were durable")),
+        // 8. Only one write of bounded size is in flight, so it cannot explain damage beyond it (catalogue bug 63).
         RecoveryRow(
-            exceedsBatch: true, decision: .corrupt("the damage is larger than the one write that can be interrupted")),
+            exceedsBatch: true, decision: .corrupt("the damage is too large to be caused by one interrupted write")),
         // 9. Sectors are written whole or not at all, and unwritten ones are zero (catalogue bug 62).
         RecoveryRow(isSectorShaped: true, decision: .torn),
-        // 10. The system took a part of the write, up to any byte (a quota, a full disk, a kill between two calls), and the
-        //     rest was never written. A turned bit cannot look like this: the record's end mark would stand.
+        // 10. Only a prefix of the write reached the file (a quota, a full disk, or a kill between two calls). A
+        //     flipped bit cannot look like this, because the record's end mark would still be present.
         RecoveryRow(isCutShort: true, decision: .torn),
-        // 11. Ambiguous, such as a flipped bit in the very last batch: it may have been acknowledged.
-        RecoveryRow(decision: .corrupt("the damage is not the shape of an interrupted write")),
+        // 11. The damage is ambiguous, such as a flipped bit in the last batch, which may have been acknowledged.
+        RecoveryRow(decision: .corrupt("the damage does not look like an interrupted write")),
     ]
 
-    static func decide(_ facts: RecoveryFacts) -> RecoveryDecision {
-        for row in rows where row.matches(facts) { return row.decision }
-        // The last row matches everything; without it, refusing is the only safe answer.
+    static func decide(_ observed: RecoveryFacts) -> RecoveryDecision {
+        for row in rows where row.matches(observed) { return row.decision }
+        // Unreachable, because the last row matches everything. Refusing is the safe default.
         return .corrupt("no recovery rule applies")
     }
 }

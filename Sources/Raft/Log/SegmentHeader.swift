@@ -1,21 +1,21 @@
-/// The first page of every segment file: where it stands in the log, and the salt that makes its checksums its own.
+/// The first page of a segment file, with the segment's position in the log and its checksum salt.
 ///
-/// The page must never change after the file was renamed into place. The page is the truth about a segment; the file
-/// name only repeats two of its fields for people (catalogue bug 65).
+/// The page never changes after the file gets its final name. It is authoritative; the file name repeats two of its
+/// fields only for readability (catalogue bug 65).
 struct SegmentHeader: Hashable, Sendable {
     /// Grows by one from segment to segment, without gaps.
     var sequence: UInt64
-    /// Part of every checksum in the segment: bytes of another file can never look valid here.
+    /// Seeds every checksum in the segment, so that stale bytes from another file never look valid.
     var salt: UInt64
     var identity: LogIdentity
     /// The last entry before this segment.
     var previous: LogPosition
-    /// Where the log began when the segment was made; everything at or before it is in the state machine.
+    /// The log's base when the segment was created. Everything at or before it is in the state machine.
     var base: LogPosition
     var hardState: HardState
     /// Chain value of the last record before this segment.
     var previousChain: UInt32
-    /// The whole log was replaced (snapshot installed): nothing before this segment counts.
+    /// Whether an installed snapshot replaced the whole log, which makes all earlier segments obsolete.
     var isReset: Bool
     /// Size of the file, this page included.
     var segmentBytes: UInt64
@@ -37,7 +37,7 @@ struct SegmentHeader: Hashable, Sendable {
         withUnsafeBytes(of: salt.littleEndian) { $0.checksum(seed: 0) }
     }
 
-    /// Name of the file that holds this segment. A hint: recovery never trusts it.
+    /// The name of the segment's file. Recovery relies on the header, never on the name.
     var fileName: String {
         "wal-\(padded(sequence))-\(padded(firstIndex.rawValue)).log"
     }
@@ -83,8 +83,10 @@ struct SegmentHeader: Hashable, Sendable {
         guard bytes.count == pageBytes else {
             throw corrupt("the file has only \(bytes.count) bytes, less than a segment header")
         }
-        guard !bytes.isZero(in: 0..<pageBytes) else { throw corrupt("the segment header is blank") }
-        guard bytes.loadUInt64(at: 0) == magic else { throw corrupt("it does not begin like a log segment") }
+        guard !bytes.isZero(in: 0..<pageBytes) else { throw corrupt("the segment header is all zeros") }
+        guard bytes.loadUInt64(at: 0) == magic else {
+            throw corrupt("it does not start with the magic number of a log segment")
+        }
         let version = bytes.loadUInt32(at: 8)
         guard version == formatVersion else {
             throw .unsupportedVersion(file: name, version: version, supported: formatVersion)
@@ -111,7 +113,7 @@ struct SegmentHeader: Hashable, Sendable {
         let largest = max(header.segmentBytes, header.batchBytesMax)
         let indexes = max(header.previous.index, hardState.commit)
         guard largest <= sizeMax, indexes <= LogIndex.storedMax, header.base.index <= header.previous.index else {
-            throw corrupt("the segment header holds sizes or indexes that no log has")
+            throw corrupt("the segment header has out-of-range sizes or indexes")
         }
         return header
     }

@@ -1,7 +1,6 @@
-// Reads one segment from its header to the first thing that is not a valid record, and describes what stands there.
+// Scans a segment up to the first invalid record and describes the data at that point.
 //
-// This code tells valid records from everything else. It must never decide what an invalid one means (`RecoveryTable`
-// does), or change a byte.
+// The scanner only distinguishes valid records from other bytes. `RecoveryTable` decides what an invalid record means.
 
 struct ScannedRecord: Sendable {
     var offset: UInt64
@@ -22,19 +21,19 @@ struct SegmentScan: Sendable {
     var lastBatchOffset = UInt64(SegmentHeader.pageBytes)
     /// Chain value after the last complete batch.
     var chain: UInt32
-    /// Where the first thing that is not a valid record begins.
+    /// The offset just after the last valid record.
     var stopOffset = UInt64(SegmentHeader.pageBytes)
     /// Why the scan stopped, for the error message.
     var stopReason = ""
-    /// A record whose checksums hold but whose body makes no sense. Never explained by an interrupted write.
+    /// Set if a record has valid checksums but an invalid body, which an interrupted write cannot cause.
     var violation: BodyViolation?
     /// Everything from `stopOffset` to the end of the file is zero.
     var isZeroToEnd = false
     /// Just after the last byte of the file that is not zero.
     var dirtyEndOffset: UInt64 = 0
-    /// A valid record of a later batch stands beyond `stopOffset`.
+    /// Whether a valid record of a later batch follows `stopOffset`.
     var hasLaterBatch = false
-    /// A whole 512-byte unit under the first invalid record still is as it was before the batch: zero.
+    /// Whether a whole 512-byte sector overlapping the first invalid record is still zero, as it was before the batch.
     var isSectorShaped = false
     /// The end mark of the first invalid record is missing, and nothing but zeros follows it.
     var isCutShort = false
@@ -61,11 +60,11 @@ struct SegmentScanner {
         var chain = header.previousChain
         var offset = SegmentHeader.pageBytes
         var stopExtent = RecordHeader.encodedBytes
-        // How long the invalid record is at least, when a write that ended too early explains why it is invalid.
+        // The minimum length of the invalid record. Set only if a short write could explain why it is invalid.
         var cutBytes: Int?
         while true {
             guard let record = RecordHeader.load(bytes, at: offset, fileOffset: UInt64(offset), seed: seed) else {
-                scan.stopReason = "no valid record header stands here"
+                scan.stopReason = "there is no valid record header at this offset"
                 cutBytes = RecordHeader.storedBytesMin
                 break
             }
@@ -78,11 +77,12 @@ struct SegmentScanner {
             }
             stopExtent = record.storedBytes
             guard record.continues(chain, bytes: bytes, at: offset) else {
-                scan.stopReason = "the record does not continue the chain: one before it was lost or repeated"
+                scan.stopReason =
+                    "the record does not continue the checksum chain: an earlier record was lost or duplicated"
                 break
             }
             guard UInt64(record.batchOffsetBytes) + scan.endOffset == UInt64(offset) else {
-                scan.stopReason = "the record names another batch than the one it stands in"
+                scan.stopReason = "the record's batch offset does not match the batch that contains it"
                 break
             }
             guard bytes.checksum(seed: seed, in: body.lowerBound..<end) == record.bodyChecksum else {
@@ -121,13 +121,13 @@ struct SegmentScanner {
         scan.isZeroToEnd = scan.dirtyEndOffset <= scan.stopOffset
         guard !scan.isZeroToEnd || scan.hasOpenBatch else { return }
         let batch = Int(scan.endOffset)
-        // A record that was written to its end leaves its end mark behind, whatever bit of it turned since.
+        // A completely written record still has a nonzero end mark after any single bit flip.
         if let cutBytes { scan.isCutShort = scan.dirtyEndOffset < scan.stopOffset + UInt64(cutBytes) }
         scan.isSectorShaped = isSectorShaped(stop..<min(bytes.count, stop + extent), batchStart: batch)
         scan.hasLaterBatch = hasLaterBatch(from: stop + 8, to: Int(scan.dirtyEndOffset), batchStart: batch)
     }
 
-    /// Just after the last byte that is not zero; `start` when there is none from there on.
+    /// Returns the offset just after the last nonzero byte, or `start` if all bytes from `start` on are zero.
     private func dirtyEnd(from start: Int) -> Int {
         var end = bytes.count
         while end > start {
@@ -142,8 +142,9 @@ struct SegmentScanner {
         return start
     }
 
-    /// Before a batch is written its place is zero, so a sector that did not make it to the disk is zero from the batch's
-    /// start on. No undamaged record leaves a whole sector's share zero, except by 512 zeros inside a payload.
+    /// Returns true if a sector overlapping `range` is zero from the start of the batch on. The file is zero-filled in
+    /// advance, so such a sector was never written. An intact record looks like this only if its payload contains 512
+    /// zeros.
     private func isSectorShaped(_ range: Range<Int>, batchStart: Int) -> Bool {
         var sector = range.lowerBound / Self.sectorBytes * Self.sectorBytes
         while sector < range.upperBound {

@@ -1,13 +1,12 @@
 import Failpoint
 import Synchronization
 
-/// Makes segment files: zero-filled, prepared ahead of need, renamed into place only when complete.
+/// Preallocates zero-filled segment files and gives them their final name once they are complete.
 ///
-/// This code owns the files prepared: a spare, and the reserve by which votes and truncations still find room on a disk
-/// that somebody else has filled. It must never let a file with a segment's name exist before its header page is
-/// durable.
+/// It keeps one spare file, and a reserve that lets the log persist votes and truncations after another process has
+/// filled the disk. A file must never have a segment name before its header page is durable.
 ///
-/// `prepareSpare` may run on another lane than the log's: the state behind it has its own lock.
+/// `prepareSpare` may run on a different queue than the log, because its state is protected by a lock.
 final class SegmentStore: Sendable {
     struct Prepared: Sendable {
         var temporaryName: String
@@ -38,7 +37,7 @@ final class SegmentStore: Sendable {
         isSpareName(name) || name == MetaFile.temporaryName
     }
 
-    /// Removes what an interrupted run left behind. Before anything else uses the directory.
+    /// Removes temporary files left by an interrupted run. Call it before anything else uses the directory.
     static func removeTemporaryFiles(_ disk: any Disk) throws(LogError) {
         do throws(DiskError) {
             let names = try disk.list().filter(isTemporaryName)
@@ -49,17 +48,17 @@ final class SegmentStore: Sendable {
         }
     }
 
-    /// Files that are ready: the next segments need nothing from the disk.
+    /// The number of preallocated files, which can become segments without using more disk space.
     var readyCount: Int { state.withLock { $0.prepared.count } }
 
-    /// What the files that should be ready and are not will take of the disk.
+    /// The disk space needed to preallocate the missing spare and reserve files.
     var missingBytes: UInt64 {
         state.withLock { UInt64(max(0, preparedCount - $0.prepared.count)) } * segmentBytes
     }
 
     var needsSpare: Bool { state.withLock { $0.prepared.count < preparedCount && !$0.isPreparing } }
 
-    /// Allocates one more file unless all are ready. Slow; meant for quiet moments, on any lane.
+    /// Preallocates one more file if any is missing. It is slow, so call it when idle, on any queue.
     func prepareSpare() throws(LogError) {
         let number: UInt64? = state.withLock { state in
             guard state.prepared.count < preparedCount, !state.isPreparing else { return nil }
@@ -80,7 +79,7 @@ final class SegmentStore: Sendable {
         }
     }
 
-    /// Makes files until so many are ready. Log lane only.
+    /// Preallocates files until `count` are ready. Call it only on the log queue.
     func haveReady(_ count: Int) throws(LogError) {
         while readyCount < count {
             let number = state.withLock { state in
@@ -92,7 +91,7 @@ final class SegmentStore: Sendable {
         }
     }
 
-    /// Removes all ready files but one. Log lane only.
+    /// Removes all preallocated files but one. Call it only on the log queue.
     func releaseReserve() throws(LogError) {
         while let prepared = state.withLock({ $0.prepared.count > 1 ? $0.prepared.popLast() : nil }) {
             prepared.file.close()
@@ -100,7 +99,7 @@ final class SegmentStore: Sendable {
         }
     }
 
-    /// A file that is ready, or a new one when none is.
+    /// Returns a preallocated file, or allocates one if none is ready.
     func take() throws(LogError) -> Prepared {
         let (ready, number): (Prepared?, UInt64) = state.withLock { state in
             state.nextNumber += 1
@@ -119,7 +118,7 @@ final class SegmentStore: Sendable {
                 try file.sync()
             } catch {
                 file.close()
-                // The half-made file would keep the disk full; if it cannot be removed, the next start does it.
+                // Remove the partial file to free its space. If that fails, the next startup removes it.
                 do throws(DiskError) { try disk.remove(name) } catch {}
                 throw error
             }
@@ -129,7 +128,7 @@ final class SegmentStore: Sendable {
         }
     }
 
-    /// A full disk gets a message of its own, with what is needed and what there is.
+    /// Converts an out-of-space error to `.diskFull`, which reports the needed and the free space.
     private func diskFull(_ error: DiskError, file: String) -> LogError {
         guard error.isOutOfSpace else { return .disk(error) }
         var free: UInt64?
@@ -137,17 +136,17 @@ final class SegmentStore: Sendable {
         return .diskFull(file: "\(disk.path)/\(file)", neededBytes: segmentBytes, freeBytes: free)
     }
 
-    /// Puts a segment with this header into place. On return it is durable, name included.
+    /// Creates a segment with this header. The file and its name are durable on return.
     func create(_ header: SegmentHeader) throws(LogError) -> LogSegment {
         let prepared = try take()
         do throws(DiskError) {
             try prepared.file.write(header.encode(), atBytes: 0)
             try prepared.file.sync()
             try disk.rename(prepared.temporaryName, to: header.fileName)
-            // Not for the first file: then no node could be started with this point armed.
+            // Skip the first segment, or no node could start with this failpoint enabled.
             Failpoint.reach(.logSegmentMade, when: header.sequence > 1)
             try disk.syncDirectory()
-            // Opened anew under its final name, so that errors name the file that is there.
+            // Reopen the file under its final name, so that errors report the correct name.
             prepared.file.close()
             let file = try disk.open(header.fileName, mode: .existing)
             return LogSegment(header: header, fileName: header.fileName, file: file)

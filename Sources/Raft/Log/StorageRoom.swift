@@ -1,10 +1,11 @@
-/// What a node saw last of the disk that its log is on, for whoever has to make room. Never used for a decision.
+/// The last observed free space on the log's disk. It is only reported to operators and is never used for decisions.
 public struct StorageRoom: Hashable, Sendable {
-    /// nil: the file system does not tell.
+    /// nil if the file system does not report it.
     public var freeBytes: UInt64?
-    /// So many must be free for new entries to be taken: more once they were refused, so that it does not go to and fro.
+    /// The free space required to accept new entries. It is higher while entries are being rejected, to prevent
+    /// flapping.
     public var wantedBytes: UInt64
-    /// New entries are refused.
+    /// Whether new entries are being rejected.
     public var isLow: Bool
 
     public init(freeBytes: UInt64?, wantedBytes: UInt64, isLow: Bool) {
@@ -13,9 +14,9 @@ public struct StorageRoom: Hashable, Sendable {
         self.isLow = isLow
     }
 
-    /// Both numbers, for a sentence: "3 MiB free, 384 MiB wanted".
+    /// Both numbers as text for messages, such as "3 MiB free, 384 MiB needed".
     public var words: String {
         let free = freeBytes.map { "\($0 >> 20) MiB free" } ?? "an unknown number of bytes free"
-        return "\(free), \((wantedBytes + (1 << 20) - 1) >> 20) MiB wanted"
+        return "\(free), \((wantedBytes + (1 << 20) - 1) >> 20) MiB needed"
     }
 }
