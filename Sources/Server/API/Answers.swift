@@ -1,9 +1,9 @@
 import APICodec
-/// How the results and errors of operations become statuses, headers and JSON.
 import HTTPServer
 import JSON
 import Operations
 
+/// Converts the results and errors of operations into HTTP status codes, headers and JSON bodies.
 extension APIResponse {
     init(_ status: Int, _ body: JSONValue, at stamp: StateStamp? = nil) {
         self.init(status, json: body.encoded(), at: stamp)
@@ -14,7 +14,7 @@ extension APIResponse {
         mark(stamp)
     }
 
-    /// The answer to what a handler has thrown.
+    /// Creates the response for an error that a handler threw. Errors of unknown type become a 500.
     init(_ error: any Error) {
         guard let error = error as? OperationError else {
             self = (error as? APIFailure ?? .storage).response

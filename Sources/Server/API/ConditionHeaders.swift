@@ -1,14 +1,14 @@
 import APICodec
-/// The headers by which a caller asks for more than the compatible surface: idempotency, conditions, consistency.
-///
-/// A value that cannot be read is an error that names the header. Ignoring it would drop a guarantee that the caller
-/// asked for.
 import HTTPServer
 import Operations
 
+// Parsing of the headers that Mneme adds to the v0.6.3 API: idempotency keys, preconditions and consistency levels.
+//
+// An invalid value is an error that names the header. Ignoring it would silently drop a guarantee that the caller
+// requested.
 extension APIHeaders {
-    /// A header that decides what a request means may come only once.
-    /// - Throws: 400 naming the header.
+    /// Returns the value of a header that must not be repeated, because duplicates would make the request ambiguous.
+    /// - Throws: A 400 failure that names the header.
     func single(_ name: String) throws(APIFailure) -> String? {
         let value = self[name.lowercased()]
         if value != nil, count(name) > 1 { throw .bad("\(name) was sent more than once") }
@@ -19,7 +19,7 @@ extension APIHeaders {
 enum EntityTag {
     static func text(_ version: UInt64) -> String { "\"\(version)\"" }
 
-    /// - Returns: nil unless the text is a quoted decimal number.
+    /// Returns the version in an ETag, or nil unless the text is a quoted decimal number.
     static func parse(_ text: String) -> UInt64? {
         let bytes = Array(text.utf8)
         guard bytes.count >= 3, bytes.first == UInt8(ascii: "\""), bytes.last == UInt8(ascii: "\"") else { return nil }
@@ -29,10 +29,10 @@ enum EntityTag {
     }
 }
 
-/// What `If-Match` asks for.
+/// The precondition in an `If-Match` header.
 enum VersionCondition: Hashable {
     case none
-    /// `*`: whatever version, as long as there is one.
+    /// `If-Match: *`, which matches any existing version.
     case exists
     case exactly(UInt64)
 
@@ -43,7 +43,7 @@ enum VersionCondition: Hashable {
         }
     }
 
-    /// - Throws: 400 naming the header.
+    /// Parses `If-Match`. Throws a 400 failure if the value is invalid.
     static func ifMatch(_ headers: APIHeaders) throws(APIFailure) -> VersionCondition {
         guard let value = try headers.single("If-Match") else { return .none }
         if value == "*" { return .exists }
@@ -57,7 +57,7 @@ enum VersionCondition: Hashable {
 enum IdempotencyHeader {
     static let keyBytesMax = 128
 
-    /// - Throws: 400 naming the header and its limit.
+    /// Parses `Idempotency-Key` and pairs it with a digest of the request. Throws a 400 failure if the key is invalid.
     static func read(_ request: APIRequest) throws(APIFailure) -> Idempotency? {
         guard let key = try request.headers.single("Idempotency-Key") else { return nil }
         guard (1...keyBytesMax).contains(key.utf8.count), key.utf8.allSatisfy(ASCII.isVisible) else {
@@ -66,7 +66,8 @@ enum IdempotencyHeader {
         return Idempotency(key: key, requestDigest: SHA256Digest.of(identityBytes(request)))
     }
 
-    /// What makes two requests the same: method, path, query, body. Lengths in front keep the parts apart.
+    /// Returns the bytes that identify a request: its method, path, query and body. Length prefixes keep the parts
+    /// unambiguous.
     private static func identityBytes(_ request: APIRequest) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(request.body.count + request.path.utf8.count + 64)
@@ -80,16 +81,16 @@ enum IdempotencyHeader {
 }
 
 enum ConsistencyHeader {
-    /// A day: whoever accepts more needs no bound.
+    /// The largest staleness bound, one day. A caller that tolerates more can omit the bound.
     static let stalenessMillisecondsMax: UInt64 = 86_400_000
 
-    /// Linearizable unless asked otherwise.
-    /// - Throws: 400 naming the header.
+    /// Parses `X-Consistency` and `X-Max-Staleness-Ms`. The default is linearizable.
+    /// - Throws: A 400 failure that names the invalid header.
     static func read(_ request: APIRequest) throws(APIFailure) -> Consistency {
         let bound = try staleness(request.headers)
         let value = try request.headers.single("X-Consistency") ?? "linearizable"
         guard bound == nil || value == "stale" else {
-            throw .bad("X-Max-Staleness-Ms goes with X-Consistency: stale only; the other levels are never stale")
+            throw .bad("X-Max-Staleness-Ms requires X-Consistency: stale; the other levels are never stale")
         }
         switch value {
         case "linearizable": return .linearizable

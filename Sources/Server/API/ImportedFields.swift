@@ -1,12 +1,13 @@
 import JSON
 import Operations
 
-/// Rows of files that people and their tools have written again: numbers with a point or in quotes, a tier in capitals.
+/// Normalizes import rows that were edited by hand or by other tools: numbers with a decimal point or in quotes, and
+/// upper-case tiers.
 ///
-/// Another spelling of a value is accepted only if it cannot mean a different value. Requests get no such leniency:
-/// they are held to the strictness of the contract.
+/// An alternative spelling is accepted only if it is unambiguous. Other requests are parsed as strictly as in v0.6.3.
 enum ImportedFields {
-    /// The row with its values as an export has them; what has no such value stays, for the reader to name it.
+    /// Returns the row with its values in export format. Values that cannot be converted are left for the decoder to
+    /// report.
     static func plain(_ row: JSONValue) -> JSONValue {
         guard var object = row.objectValue else { return row }
         for key in ["priority", "access_count"] {

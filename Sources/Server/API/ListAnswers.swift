@@ -1,16 +1,16 @@
-// Answers that hold lists. A small one is encoded on the event loop, a larger one on a reading thread, and one whose
-// rows are pinned piece by piece while the client reads. The bytes are the same in all three cases.
+// Responses that contain lists. Small ones are encoded on the event loop, larger ones on a read thread, and pinned rows
+// are streamed in chunks. All three paths produce the same bytes.
 
 import HTTPServer
 import JSON
 import Operations
 
-/// The elements of one JSON array.
+/// The elements of one JSON array in a response, either in memory or streamed from a pinned snapshot.
 enum ListMember: Sendable {
     case loaded(weightBytes: Int, write: @Sendable (inout JSONWriter) -> Void)
     case pinned(send: @Sendable (RouteCall, BodyWriter) async throws -> Void)
 
-    /// For rows of a few short fields.
+    /// Creates a list of rows that have only a few short fields, whose size is estimated.
     init<Row: Sendable>(_ rows: [Row], json: @escaping @Sendable (Row) -> JSONValue) {
         self = .loaded(weightBytes: 512 * rows.count) { writer in for row in rows { writer.value(json(row)) } }
     }
@@ -24,13 +24,14 @@ enum ListMember: Sendable {
                 var rest = PinnedRows?.some(first)
                 var separator = [UInt8]()
                 while let rows = rest {
-                    let piece = try await call.operations.piece(of: rows, call.caller) { [separator] rows in
+                    let chunk = try await call.operations.piece(of: rows, call.caller) { [separator] rows in
                         var writer = JSONWriter(capacity: rows.weightBytes)
                         for row in rows { write(&writer, row) }
                         return rows.isEmpty ? [] : separator + writer.bytes
                     }
-                    try await body.write(piece.bytes)
-                    (rest, separator) = (piece.rest, [UInt8(ascii: ",")])
+                    try await body.write(chunk.bytes)
+                    rest = chunk.rest
+                    separator = [UInt8(ascii: ",")]
                 }
             }
         }
@@ -40,10 +41,11 @@ enum ListMember: Sendable {
 }
 
 extension RouteCall {
-    /// Encoding so much takes about as long as the way to another thread and back.
+    /// The largest response that is encoded on the event loop. Encoding this much takes about as long as a round trip
+    /// to another thread.
     private static let inlineBytesMax = 32 << 10
 
-    /// Answers 200 with an object of `fields` and `lists`, its keys in order.
+    /// Returns a 200 response whose JSON object contains `fields` and `lists`, sorted by key.
     func answer(_ fields: JSONValue, lists: [String: ListMember], at stamp: StateStamp?) async throws -> APIResponse {
         let members = lists.keys.reduce(fields) { $0.adding($1, .null) }.objectValue?.members ?? []
         var weightBytes = 256
@@ -71,7 +73,7 @@ extension RouteCall {
         }
     }
 
-    /// Answers 200 with what `write` makes, which is about `weightBytes`.
+    /// Returns a 200 response with the JSON that `write` produces. `weightBytes` is its estimated size.
     func answer(
         weightBytes: Int, at stamp: StateStamp?, _ write: @escaping @Sendable (inout JSONWriter) -> Void
     ) async throws -> APIResponse {
@@ -114,7 +116,7 @@ extension RouteCall {
 }
 
 extension Page {
-    /// `count`, and `next` for a client that pages by cursor.
+    /// Returns the `count` field, plus the `next` cursor if the client uses cursor pagination.
     func fields(hasCursor: Bool, _ cursor: (Row) -> PageCursor) -> JSONValue {
         let fields: JSONValue = ["count": .count(count)]
         return fields.adding("next", hasCursor ? .nullable(continuation.map { cursor($0).text }) : nil)

@@ -1,10 +1,11 @@
 import APICodec
-/// The door of the HTTP surface: it finds the route, makes the `Caller`, and turns every failure into an answer.
 import HTTPServer
 import MCP
 import Operations
 import WebConsole
 
+/// The entry point of the HTTP interface. It routes a request, authenticates and authorizes the caller, runs the
+/// handler, and converts errors into responses.
 public struct MemoryAPI: Sendable {
     private let operations: MemoryOperations
     private let rights: Access
@@ -14,8 +15,9 @@ public struct MemoryAPI: Sendable {
     private let traces: TraceLog?
 
     /// - Parameters:
-    ///   - rights: what a caller at this door may do at most.
-    ///   - traces: nil ignores `traceparent`.
+    ///   - permissions: The maximum permissions of any caller of this API instance.
+    ///   - browsers: Decides which requests from web pages are rejected.
+    ///   - traces: The log for traced requests. If nil, `traceparent` is ignored.
     public init(
         _ operations: MemoryOperations, rights: Access = .all, browsers: BrowserRule = BrowserRule(),
         traces: TraceLog? = nil
@@ -24,8 +26,8 @@ public struct MemoryAPI: Sendable {
         self.operations = operations
         self.rights = rights
         self.traces = traces
-        let door = MCPDoor(operations)
-        let mcp = Route.mcp { await door.respond(to: $0.request, $0.caller) }
+        let mcpHandler = MCPDoor(operations)
+        let mcp = Route.mcp { await mcpHandler.respond(to: $0.request, $0.caller) }
         router = Router(Route.all + [mcp])
         counters = RequestCounters(labels: (Route.all + [mcp]).map(\.label))
     }
@@ -43,20 +45,21 @@ public struct MemoryAPI: Sendable {
     }
 
     private func answer(_ request: APIRequest, noting entries: EntryNotes?) async -> APIResponse {
-        // Any OPTIONS is answered before routing, as the outermost layer of v0.6.3 does.
+        // As in v0.6.3, every OPTIONS request is handled before routing.
         if request.method == "OPTIONS" { return APIResponse(status: 200) }
         let match = router.match(method: request.method, path: request.path)
         var caller = stranger(request)
         caller.entries = entries
-        let proofs = Proofs(request)
-        // A browser lends a page its address and its certificate, but no secret.
+        let credentials = Proofs(request)
+        // A cross-site page can use the browser's address and client certificate, but not an API key, so only a key
+        // exempts it.
         let pageRefusal = browsers.refusal(of: request).map { APIFailure.error(403, $0).response }
-        if let pageRefusal, proofs.secrets.isEmpty { return unrouted(pageRefusal) }
+        if let pageRefusal, credentials.secrets.isEmpty { return unrouted(pageRefusal) }
         if pageRefusal == nil, let page = ConsolePage.respond(to: request) { return page }
-        if pageRefusal == nil, operations.isOpen(to: proofs) || request.path == "/api/v1/health" {
+        if pageRefusal == nil, operations.isOpen(to: credentials) || request.path == "/api/v1/health" {
             return await answer(request, match, caller)
         }
-        // As in v0.6.3, the key is looked at first, so that an unknown path is 401 too.
+        // As in v0.6.3, authentication comes first, so an unknown path also returns 401 without a valid key.
         var access = Access.open
         if case .route(let route, _, _) = match {
             access = route.access
@@ -64,7 +67,7 @@ public struct MemoryAPI: Sendable {
                 caller.consistency = .stale(ageMillisecondsMax: nil)
             }
         }
-        do { caller = try await operations.admit(caller, by: proofs, for: access) } catch {
+        do { caller = try await operations.admit(caller, by: credentials, for: access) } catch {
             return unrouted(APIResponse(error))
         }
         if let pageRefusal, !caller.hasShownSecret { return unrouted(pageRefusal) }
@@ -75,7 +78,7 @@ public struct MemoryAPI: Sendable {
         return response
     }
 
-    private func answer(_ request: APIRequest, _ match: Router.Match, _ admitted: Caller) async -> APIResponse {
+    private func answer(_ request: APIRequest, _ match: Router.Match, _ authenticated: Caller) async -> APIResponse {
         switch match {
         case .unknownPath:
             counters.countUnrouted()
@@ -92,7 +95,8 @@ public struct MemoryAPI: Sendable {
             do {
                 response = try await route.handler(
                     RouteCall(
-                        request, parameter: parameter, try caller(admitted, of: request, route), operations, counters))
+                        request, parameter: parameter, try caller(authenticated, of: request, route), operations,
+                        counters))
             } catch {
                 response = APIResponse(error)
             }
@@ -106,7 +110,7 @@ public struct MemoryAPI: Sendable {
         return response
     }
 
-    /// The caller before anything is proven.
+    /// Builds the caller from the request's unverified name and address.
     private func stranger(_ request: APIRequest) -> Caller {
         // As in v0.6.3, a name that is not printable ASCII counts as absent.
         let name = request.headers["x-agent-id"].flatMap { name in
@@ -117,8 +121,9 @@ public struct MemoryAPI: Sendable {
         return caller
     }
 
-    private func caller(_ admitted: Caller, of request: APIRequest, _ route: Route) throws -> Caller {
-        var caller = admitted
+    /// Checks the caller's permissions for the route, then applies the route's option headers to the caller.
+    private func caller(_ authenticated: Caller, of request: APIRequest, _ route: Route) throws -> Caller {
+        var caller = authenticated
         try caller.require(route.access)
         switch route.terms {
         case .consistency: caller.consistency = try ConsistencyHeader.read(request)
@@ -131,10 +136,10 @@ public struct MemoryAPI: Sendable {
 
 extension ClientPresence: WaitingClient {}
 
-/// What a handler gets: one request, its caller, and the operations.
+/// The argument of a route handler: the request, its authorized caller, and the operations.
 final class RouteCall: Sendable {
     let request: APIRequest
-    /// The decoded parameter of the path; empty when the route has none.
+    /// The decoded path parameter, or an empty string if the route has none.
     let parameter: String
     let query: QueryParameters
     let caller: Caller

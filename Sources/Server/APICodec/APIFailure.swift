@@ -1,17 +1,17 @@
 import HTTPServer
-/// An answer that ends a request early, and every way there is to make one.
-///
-/// Errors go into the envelope `{"error": text}`, except failures of extraction, which are plain text. Service errors
-/// get their statuses here. Internals such as SQL and file names go to the log, never into an answer.
 import JSON
 import Operations
 
+/// An HTTP error response that a route handler throws.
+///
+/// Errors use the JSON envelope `{"error": text}`, except request parsing errors, which are plain text. Service errors
+/// are mapped to status codes here. Internal details such as SQL and file names are logged and never returned.
 public struct APIFailure: Error {
     public var response: APIResponse
 
     public init(response: APIResponse) { self.response = response }
 
-    /// The envelope of every handler-made error.
+    /// Creates a failure with the standard JSON error envelope.
     public static func error(_ status: Int, _ text: String) -> APIFailure {
         var writer = JSONWriter(capacity: text.utf8.count + 16)
         writer.beginObject()
@@ -23,7 +23,8 @@ public struct APIFailure: Error {
     public static func bad(_ text: String) -> APIFailure { error(400, text) }
     public static var storage: APIFailure { error(500, "internal server error") }
 
-    /// Extraction failures are plain text, with beginnings clients may match.
+    /// Creates a query parsing failure. Like all parsing failures, it is plain text with a prefix that v0.6.3 clients
+    /// may match.
     public static func query(_ reason: String) -> APIFailure {
         APIFailure(response: .text(400, "Failed to deserialize query string: \(reason)"))
     }
@@ -33,7 +34,8 @@ public struct APIFailure: Error {
     public static var contentType: APIFailure {
         APIFailure(response: .text(415, "Expected request with `Content-Type: application/json`"))
     }
-    /// - Parameter hint: what to do instead.
+    /// Creates the 413 failure for an oversized body.
+    /// - Parameter hint: Advice to append to the message.
     public static func bodyTooLarge(bytesMax: Int, hint: String? = nil) -> APIFailure {
         APIFailure(
             response: .text(
@@ -47,22 +49,27 @@ public struct APIFailure: Error {
     }
     private static let shapeBeginning = "Failed to deserialize the JSON body into the target type: "
 
+    /// Creates the 422 failure for valid JSON that has a missing field or a value of the wrong type.
     public static func shape(_ reason: String) -> APIFailure {
         APIFailure(response: .text(422, shapeBeginning + reason))
     }
-    /// What is wrong, without the words that clients of v0.6.3 know it by.
+    /// The error message without its v0.6.3 prefix.
     public var shapeReason: String {
         let text = String(decoding: response.body, as: UTF8.self)
         return text.hasPrefix(Self.shapeBeginning) ? String(text.dropFirst(Self.shapeBeginning.count)) : text
     }
 
-    /// Unlike every other 503 of a write: it is committed here, and the peers that lack it will be told.
+    /// Creates the 503 failure for a missed federation quorum. Unlike after any other 503, the write is known to be
+    /// committed here, and it will be pushed to the remaining peers.
     public static func quorumNotMet(_ quorum: QuorumStanding, reason: String) -> APIFailure {
         let body: JSONValue = [
             "committed": true,
             "detail": .string(
-                "written and committed here; \(quorum.got) of the \(quorum.needed) stores that were asked for have it, the "
-                    + "others are told as soon as they answer"),
+                """
+                written and committed here; \(quorum.got) of the \(quorum.needed) required stores have it, and it will \
+                be pushed to the others as soon as they respond
+                """
+            ),
             "error": "quorum_not_met", "got": .integer(Int64(quorum.got)), "needed": .integer(Int64(quorum.needed)),
             "reason": .string(reason),
         ]
@@ -80,15 +87,15 @@ extension APIFailure {
 
     private static func tooStale(age: UInt64?, ageMax: UInt64) -> APIFailure {
         let reason =
-            age.map { "the state of this node may lack what was written in the last \($0) ms" }
+            age.map { "this node may be missing writes from the last \($0) ms" }
             ?? "no majority has confirmed the state of this node since it started"
-        var failure = error(503, "\(reason); X-Max-Staleness-Ms asked for at most \(ageMax) ms")
+        var failure = error(503, "\(reason); X-Max-Staleness-Ms allows at most \(ageMax) ms")
         failure.response.headers["retry-after"] = "1"
         failure.response.headers[ageHeader] = age.map { String($0) } ?? "unknown"
         return failure
     }
 
-    /// The answer to a change of membership or leadership that did not happen, or is not known to have happened.
+    /// Creates the response for a membership or leadership change that failed or has an unknown outcome.
     public init(_ refusal: ClusterRefusal) {
         switch refusal {
         case .notFound(let reason): self = .error(404, reason)
@@ -103,7 +110,7 @@ extension APIFailure {
         }
     }
 
-    /// The answer to a write or read that the cluster could not serve.
+    /// Creates the response for a read or write that the cluster could not serve.
     public init(_ error: ServiceError) {
         switch error {
         case .unavailable(let reason), .overloaded(let reason):

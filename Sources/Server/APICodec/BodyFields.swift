@@ -1,14 +1,14 @@
 import HTTPServer
-/// A JSON body, read field by field with the strictness of the contract.
-///
-/// Failures of extraction (415, 413, 400, 422) are plain text, and name a field by its path. Unknown fields are
-/// ignored, and null counts as absent. No type is coerced into another, except an integer into a float.
 import JSON
 import Operations
 
+// Parsing of JSON request bodies.
+//
+// Parsing failures (415, 413, 400, 422) are plain text and identify a field by its path.
 /// Parses the body of a JSON route.
 public enum JSONBody {
-    /// - Parameter hint: what to do about a body that is too large.
+    /// Checks the content type and size of the request body, and parses it.
+    /// - Parameter hint: Advice to include in the error for an oversized body.
     public static func json(_ request: APIRequest, hint: String? = nil) throws(APIFailure) -> JSONValue {
         let bytesMax = APIRequest.bodyBytesMax
         guard isJSON(contentType: request.headers["content-type"]) else { throw .contentType }
@@ -22,7 +22,7 @@ public enum JSONBody {
         }
     }
 
-    /// `application/json` or `application/<x>+json`, with any parameters.
+    /// Returns whether the content type is `application/json` or `application/<x>+json`, with any parameters.
     public static func isJSON(contentType: String?) -> Bool {
         guard let contentType else { return false }
         let essence = contentType.utf8.prefix { $0 != UInt8(ascii: ";") }
@@ -35,8 +35,8 @@ public enum JSONBody {
     }
 }
 
-/// The fields of bodies and queries that hold namespaces and tags: names that are compared, so the blanks around them,
-/// which nobody sees, are no part of them.
+/// The body and query fields that are trimmed. Their values are compared as names, so invisible surrounding whitespace
+/// must not be part of them.
 public enum NameFields {
     public static let names: Set<String> = [
         "namespace", "parent", "parent_namespace", "to_namespace", "namespace_filter", "namespace_prefix", "as_agent",
@@ -44,13 +44,15 @@ public enum NameFields {
     ]
 }
 
-/// The members of one object of the body.
+/// Typed access to the fields of one JSON object in a request body, as strict as v0.6.3.
+///
+/// Unknown fields are ignored, and null counts as absent. No type is coerced, except an integer to a float.
 public struct BodyFields {
     private let object: JSONObject
-    /// Where the object is, for messages: empty at the root, `[3]` inside an array.
+    /// The object's JSON path for error messages: empty at the root, or for example `[3]` inside an array.
     private let place: String
 
-    /// - Throws: 422 when the value is not an object.
+    /// - Throws: A 422 failure if the value is not an object.
     public init(_ value: JSONValue, place: String = "") throws(APIFailure) {
         guard case .object(let object) = value else {
             throw .shape((place.isEmpty ? "" : "\(place): ") + BodyFields.mismatch(value, expected: "an object"))
@@ -59,7 +61,7 @@ public struct BodyFields {
         self.place = place
     }
 
-    /// The member as it is; absent and null are told apart.
+    /// Returns the raw value of a field, distinguishing an absent field (nil) from JSON null.
     public func value(_ key: String) -> JSONValue? { object[key] }
 
     public func requiredText(_ key: String) throws(APIFailure) -> String {
@@ -76,8 +78,8 @@ public struct BodyFields {
         return try text(value, key)
     }
 
-    /// A time in the form in which it is stored. One that cannot be read stays as it is: it is named when its turn
-    /// comes in the order of the checks.
+    /// Returns a time normalized to its stored format. Unparsable text is returned unchanged, so that validation
+    /// reports it later in the order of v0.6.3.
     public func storedTime(_ key: String) throws(APIFailure) -> String? {
         try optionalText(key).map { WrittenTime($0)?.text ?? $0 }
     }
@@ -85,8 +87,9 @@ public struct BodyFields {
         let text = try requiredText(key)
         return WrittenTime(text)?.text ?? text
     }
-    /// The same for what no check follows: 400 for one that cannot be read; nil for a blank, which says nothing.
-    /// - Parameter isEnd: a day alone counts whole.
+    /// Returns a normalized time for a field that is not validated later. Returns nil for empty text, and throws a 400
+    /// failure for unparsable text.
+    /// - Parameter isEnd: Whether a date without a time means the end of that day.
     public func time(_ key: String, isEnd: Bool = false) throws(APIFailure) -> String? {
         guard let text = try optionalText(key) else { return nil }
         return try QueryParameters.time(text, key, isEnd: isEnd)
@@ -121,7 +124,7 @@ public struct BodyFields {
         guard let value = present(key) else { return nil }
         switch value {
         case .integer(let number) where number >= 0: return Int(number)
-        // Every use clamps far below this.
+        // Every caller clamps the value to a much lower limit.
         case .unsigned: return Int.max
         default: throw mismatch(value, key, expected: "usize")
         }
@@ -140,7 +143,7 @@ public struct BodyFields {
         .shape((place.isEmpty ? "" : "\(place): ") + "missing field `\(key)`")
     }
 
-    /// One of two names for the same thing; the first wins.
+    /// Returns a required field that has two accepted names. `key` takes precedence.
     public func requiredText(_ key: String, or other: String) throws(APIFailure) -> String {
         if let found = try optionalText(key) { return found }
         if let found = try optionalText(other) { return found }
@@ -152,7 +155,7 @@ public struct BodyFields {
         return try texts(value, key)
     }
 
-    /// The elements of an array, whatever they are.
+    /// Returns the elements of an array field without checking their types.
     public func elements(_ key: String, isRequired: Bool) throws(APIFailure) -> [JSONValue] {
         guard let value = isRequired ? object[key] : present(key) else {
             if isRequired { throw missing(key) }
@@ -170,7 +173,7 @@ public struct BodyFields {
         return try texts(value, key)
     }
 
-    /// The member as it is; absent and null are the same.
+    /// Returns the raw value of a field, or nil if it is absent or JSON null.
     public func present(_ key: String) -> JSONValue? {
         guard let value = object[key], value != .null else { return nil }
         return value
@@ -222,7 +225,7 @@ public struct BodyFields {
             switch value {
             case .null, .array, .object: value.kindName
             case .bool, .integer, .unsigned, .double: "\(value.kindName) `\(value.text)`"
-            // The text itself may be large or private.
+            // Do not echo the string, which may be large or private.
             case .string: "string"
             }
         return "invalid type: \(found), expected \(expected)"

@@ -1,11 +1,11 @@
 import JSON
 import Operations
 
-/// What a node can do, in the form of v0.6.3.
+/// The capabilities document of v0.6.3, which lists this node's features and models.
 public enum Capabilities {
     public static let compatibleVersion = "0.6.3"
 
-    /// It claims no feature that is not built.
+    /// Builds the document. Features that Mneme does not implement are reported as disabled.
     public static func json(_ operations: MemoryOperations, _ caller: Caller) async -> JSONValue {
         let (rules, hooks, pending) = await operations.governanceCounts(caller)
         let hasModel = operations.vectorModel != nil

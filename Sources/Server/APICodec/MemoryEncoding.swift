@@ -1,19 +1,19 @@
 import JSON
 import Operations
 
-/// The wire shape of a memory.
+/// The JSON encoding of a memory.
 ///
-/// Fields are written in bytewise order of their keys. No JSON tree is built, because this is on the path of every
-/// read.
+/// Keys are written in bytewise order. No JSON tree is built, because every read uses this code.
 extension JSONWriter {
-    /// - Parameter score: written beside the memory's own fields; nil leaves it out.
+    /// Writes a memory as a JSON object. `score`, `explain` and `snippet` are added as fields unless they are nil.
     public mutating func memory(
         _ memory: Memory, score: Double? = nil, explain: JSONValue? = nil, snippet: String? = nil
     ) {
         self.memory(memory, score: score, explain: explain, snippet: snippet) { _ in }
     }
 
-    /// - Parameter more: writes the members whose keys sort between `last_accessed_at` and `metadata`.
+    /// Writes a memory with additional fields.
+    /// - Parameter more: Writes the fields whose keys sort between `last_accessed_at` and `metadata`.
     public mutating func memory(
         _ memory: Memory, score: Double? = nil, explain: JSONValue? = nil, snippet: String? = nil,
         more: (inout JSONWriter) -> Void
@@ -47,7 +47,7 @@ extension JSONWriter {
         }
         more(&self)
         key("metadata")
-        // Stored canonical, so it is copied.
+        // Metadata is stored as canonical JSON, so it is copied verbatim.
         raw(memory.metadata)
         key("namespace")
         string(memory.namespace)
@@ -86,7 +86,7 @@ extension Memory {
 }
 
 extension Memory {
-    /// With a source that v0.6.3 knows and the line ends that it takes: it skips a row for others.
+    /// A copy whose source and line endings v0.6.3 accepts. A v0.6.3 peer would otherwise skip the row.
     public var forPeers: Memory {
         var memory = self
         memory.title = WrittenText.withPlainLineEnds(title)
@@ -122,7 +122,7 @@ extension JSONWriter {
         key("namespace")
         string(action.namespace)
         key("payload")
-        // Stored canonical, so it is copied.
+        // The payload is stored as canonical JSON, so it is copied verbatim.
         raw(action.payload)
         key("requested_at")
         string(action.requestedAt)

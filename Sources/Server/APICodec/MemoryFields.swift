@@ -1,14 +1,13 @@
 import JSON
 import Operations
 
-/// A whole memory as a caller sends it: import and sync.
+/// Decodes a complete memory row, as sent in an import or a sync push.
 ///
-/// A required field that is missing is an error. Even where defaults are filled in, a title, content, id or time is
-/// never made up.
+/// A missing required field is an error. The title, content, id and timestamps never get defaults.
 public enum MemoryFields {
-    /// - Parameter fillsIn: what else a memory has gets its default where it is absent, as in a file that somebody made.
-    ///   v0.6.3 refuses such a row, and what other stores push is held to that.
-    /// - Throws: 422 with the path of the field.
+    /// - Parameter usesDefaults: Whether other absent fields get defaults, as hand-written import files need. Sync
+    ///   pushes pass false, because v0.6.3 rejects such rows.
+    /// - Throws: A 422 failure with the path of the field.
     public static func memory(_ fields: BodyFields, fillsIn: Bool = false) throws(APIFailure) -> Memory {
         func required<Value>(_ value: Value?, _ key: String, or fallback: Value) throws(APIFailure) -> Value {
             guard let found = value ?? (fillsIn ? fallback : nil) else { throw fields.missing(key) }
@@ -20,7 +19,7 @@ public enum MemoryFields {
         let confidence = try required(try fields.optionalDouble("confidence"), "confidence", or: 1)
         let accesses = try required(try fields.optionalInteger64("access_count"), "access_count", or: 0)
         let metadata = fields.present("metadata") ?? .object(JSONObject())
-        // An empty field of a table is no time.
+        // Treat an empty string, such as an empty table cell, as no time.
         func time(_ key: String) throws(APIFailure) -> String? {
             try fields.storedTime(key).flatMap { Validation.isBlank($0) ? nil : $0 }
         }

@@ -1,15 +1,15 @@
 import Operations
 
-/// Percent-decoding as URLs and forms use it.
+/// Percent-decoding for URL paths and query strings.
 public enum PercentEncoding {
-    /// Decodes a path segment; a `%` that does not start an escape stays.
-    /// - Returns: nil when the result is not UTF-8.
+    /// Decodes a path segment. A `%` that does not start an escape sequence is left unchanged.
+    /// - Returns: Nil if the result is not valid UTF-8.
     public static func decoded(_ bytes: ArraySlice<UInt8>) -> String? {
         guard bytes.contains(UInt8(ascii: "%")) else { return String(validating: bytes, as: UTF8.self) }
         return String(validating: bytesDecoded(bytes, plusIsSpace: false), as: UTF8.self)
     }
 
-    /// Decodes one key or value of a query: `+` is a space, bytes that are not UTF-8 become U+FFFD.
+    /// Decodes a query key or value. `+` becomes a space, and invalid UTF-8 becomes U+FFFD.
     public static func formDecoded(_ bytes: some Collection<UInt8>) -> String {
         String(decoding: bytesDecoded(bytes, plusIsSpace: true), as: UTF8.self)
     }

@@ -1,4 +1,5 @@
-// The JSON form of `removal_times` and `revival_times`, which Mneme stores add to the sync routes: a time for each id.
+// The JSON encoding of `removal_times` and `revival_times`, Mneme's extensions to the sync routes. Each maps ids to
+// timestamps.
 
 import JSON
 import Operations

@@ -1,22 +1,22 @@
 import Operations
 
-/// The query string of a request, read field by field.
+/// Typed access to the query string of a request.
 ///
-/// As the contract says, a failure is a plain-text 400 that names the key. Unknown keys are ignored, and a known key
-/// that occurs twice is refused. An empty text does not count as absent.
+/// As in v0.6.3, an error is a plain-text 400 that names the key. Unknown keys are ignored, and a known key that occurs
+/// twice is rejected. An empty value does not count as absent.
 public struct QueryParameters: Sendable {
     private var pairs: [(key: String, value: String)] = []
 
     public init(_ raw: String?) {
         guard let raw, !raw.isEmpty else { return }
-        for piece in raw.utf8.split(separator: UInt8(ascii: "&")) {
+        for pair in raw.utf8.split(separator: UInt8(ascii: "&")) {
             let key: String
             let value: String
-            if let equals = piece.firstIndex(of: UInt8(ascii: "=")) {
-                key = PercentEncoding.formDecoded(piece[..<equals])
-                value = PercentEncoding.formDecoded(piece[piece.index(after: equals)...])
+            if let equals = pair.firstIndex(of: UInt8(ascii: "=")) {
+                key = PercentEncoding.formDecoded(pair[..<equals])
+                value = PercentEncoding.formDecoded(pair[pair.index(after: equals)...])
             } else {
-                key = PercentEncoding.formDecoded(piece)
+                key = PercentEncoding.formDecoded(pair)
                 value = ""
             }
             pairs.append((key, value))
@@ -39,19 +39,21 @@ public struct QueryParameters: Sendable {
         return value
     }
 
-    /// A time in the form in which it is stored; nil for a blank, which says nothing.
-    /// - Parameter isEnd: a day alone counts whole.
+    /// Returns a time normalized to its stored format, or nil if the value is absent or empty.
+    /// - Parameter isEnd: Whether a date without a time means the end of that day.
     public func time(_ key: String, isEnd: Bool = false) throws(APIFailure) -> String? {
         guard let text = try text(key) else { return nil }
         return try QueryParameters.time(text, key, isEnd: isEnd, hasFormBlanks: true)
     }
 
+    /// Normalizes a time to its stored format. Returns nil for empty text.
+    /// - Parameter hasFormBlanks: Whether form decoding may have turned the `+` of a UTC offset into a space.
     public static func time(
         _ text: String, _ field: String, isEnd: Bool = false, hasFormBlanks: Bool = false
     ) throws(APIFailure) -> String? {
         if Validation.isBlank(text) { return nil }
         guard let time = WrittenTime(text, hasFormBlanks: hasFormBlanks) else {
-            throw .bad("invalid \(field): \(Validation.timestamp(text, field) ?? "no time")")
+            throw .bad("invalid \(field): \(Validation.timestamp(text, field) ?? "not a valid time")")
         }
         return isEnd ? time.endText : time.text
     }
@@ -59,18 +61,18 @@ public struct QueryParameters: Sendable {
     public func unsigned(_ key: String) throws(APIFailure) -> Int? {
         guard let value = try text(key) else { return nil }
         guard let number = UInt64(value) else { throw .query("\(key): \(QueryParameters.reason(value))") }
-        // Every use clamps far below this.
+        // Every caller clamps the value to a much lower limit.
         return Int(clamping: number)
     }
 
-    /// A signed 32-bit number.
+    /// Parses a signed 32-bit integer.
     public func integer(_ key: String) throws(APIFailure) -> Int? {
         guard let value = try text(key) else { return nil }
         guard let number = Int32(value) else { throw .query("\(key): \(QueryParameters.reason(value))") }
         return Int(number)
     }
 
-    /// Exactly `true` or `false`.
+    /// Parses a Boolean, accepting only `true` and `false`.
     public func bool(_ key: String) throws(APIFailure) -> Bool? {
         switch try text(key) {
         case nil: return nil

@@ -1,18 +1,18 @@
 import JSON
 import Operations
 
-/// The JSON forms of results that routes and tools have in common.
+/// Helpers for the JSON encodings of results, which HTTP routes and MCP tools share.
 extension JSONValue {
     public static func count(_ value: Int) -> JSONValue { .integer(Int64(value)) }
     public static func strings(_ values: [String]) -> JSONValue { .array(values.map { .string($0) }) }
     public static func nullable(_ value: String?) -> JSONValue { value.map { .string($0) } ?? .null }
 
-    /// nil becomes null.
+    /// Encodes an unsigned integer, or null for nil.
     public static func number(_ value: UInt64?) -> JSONValue {
         value.map { value in Int64(exactly: value).map { .integer($0) } ?? .unsigned(value) } ?? .null
     }
 
-    /// This object with one more member, unless that is nil.
+    /// Returns this object with `key` set to `value`, or unchanged if `value` is nil.
     public consuming func adding(_ key: String, _ value: JSONValue?) -> JSONValue {
         guard let value, var object = objectValue else { return self }
         object[key] = value
@@ -23,10 +23,10 @@ extension JSONValue {
 private func rounded(_ value: Double) -> JSONValue { .double((value * 1_000_000).rounded() / 1_000_000) }
 
 extension RecallAnswer {
-    /// What had a part in the answer.
+    /// The `mode` field: `hybrid` or `keyword`, followed by `+rerank` if the reranker scored any candidate.
     public var mode: JSONValue { .string((isHybrid ? "hybrid" : "keyword") + ((readCount ?? 0) > 0 ? "+rerank" : "")) }
 
-    /// What `explain` shows of one of its hits.
+    /// Returns the `explain` field of a hit, including the effect of reranking.
     public func explanation(of hit: RecallHit) -> JSONValue {
         guard let change = reranked[hit.memory.id] else { return hit.parts.json }
         return hit.parts.json.adding("reranker", rounded(change.share))
@@ -36,7 +36,7 @@ extension RecallAnswer {
 }
 
 extension RecallHit.Parts {
-    /// What `explain` shows.
+    /// The score components, as shown in the `explain` field.
     public var json: JSONValue {
         let parts: JSONValue = [
             "cosine": cosine.map(rounded) ?? .null, "meaning": rounded(meaning), "nearness": rounded(nearness),
@@ -92,7 +92,7 @@ extension NamespaceStandard {
         ]
     }
 
-    /// The default where there is none, or none that can be read.
+    /// Returns the standard's policy, or the default policy if it is missing or invalid.
     private func shownPolicy(_ memory: Memory) -> JSONValue {
         guard let value = memory.metadataObject["governance"] else { return GovernancePolicy.shown.json }
         do throws(GovernancePolicy.Problem) {
@@ -104,7 +104,7 @@ extension NamespaceStandard {
 }
 
 extension NamespaceNode {
-    /// As deep as a namespace has segments, so the recursion is bounded.
+    /// The subtree as JSON. The recursion is bounded by the maximum number of segments in a namespace.
     public var json: JSONValue {
         [
             "children": .array(children.map(\.json)), "count": .integer(Int64(count)), "name": .string(name),
@@ -138,7 +138,7 @@ extension Subscription {
 }
 
 extension ArchivedMemory {
-    /// Tags as JSON text, times present as null: the quirks of the contract.
+    /// The v0.6.3 encoding, with its quirks: tags are a JSON string, and missing times are null instead of omitted.
     public var json: JSONValue {
         var object = memory.jsonObject
         object["tags"] = .string(tagsText)
@@ -155,7 +155,8 @@ extension StoreStats.NamespaceCount {
 }
 
 extension [Entity] {
-    /// The first one stands where v0.6.3 has its only one.
+    /// The alias lookup response. The first entity's fields are at the top level, where v0.6.3 returns its single
+    /// result.
     public var json: JSONValue {
         func form(_ entity: Entity?) -> JSONValue {
             [

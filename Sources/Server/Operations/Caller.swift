@@ -1,31 +1,33 @@
-/// Who asks, and on which terms. A surface makes it once for a request, and operations know nothing else about it.
+/// The identity, permissions and options of one request.
+///
+/// An interface (HTTP or MCP) creates one `Caller` per request. It is the only request context that operations see.
 public struct Caller: Sendable {
-    /// What the caller has proven. Only `MemoryOperations.admit` raises it.
+    /// The caller's verified identity. `MemoryOperations.authenticate` sets it.
     enum Identity {
         case keyless, shared, peer
         case key(Permit)
     }
 
     var identity = Identity.keyless
-    /// The IP address that it comes from; nil on this machine's own socket.
+    /// The client's IP address, or nil for a connection on the local socket.
     public var address: String?
-    /// It is there when its key has limits.
+    /// The request's rate limit ticket. Set only if the caller's key has limits.
     public internal(set) var ticket: KeyTicket?
-    /// The connection or session that waits for the answer.
+    /// The connection or session that is waiting for the response.
     public var client: (any WaitingClient)?
     public var rights: Access
-    /// The agent of its key, or else the name that it gave at the door, which nothing attests.
+    /// The agent id of the caller's key. Without a key, this is the unverified name that the client sent.
     public var name: String?
-    /// The agent in whose name this one request is made. It goes before `name`.
+    /// The agent id that this particular request claims to act as. It takes precedence over `name`.
     public var claim: String?
-    /// The namespace position from which the caller looks. What is not visible from there does not exist for it.
+    /// The viewing namespace (`as_agent`). Memories that are not visible from it are treated as nonexistent.
     public var asAgent: String?
     public var consistency = Consistency.linearizable
-    /// A write that is repeated with the same key gets its first outcome.
+    /// The idempotency key. A write that is retried with the same key returns its original outcome.
     public var idempotency: Idempotency?
-    /// No wait goes beyond it. The timeouts of `OperationOptions` hold in any case.
+    /// The deadline for all waits of this request. The timeouts in `OperationOptions` apply as well.
     public var deadline: ContinuousClock.Instant?
-    /// It is there when the request is traced.
+    /// Collects the log indexes that the request writes and reads. Set only if the request is traced.
     public var entries: EntryNotes?
 
     public init(rights: Access, name: String? = nil, client: (any WaitingClient)? = nil) {
@@ -34,20 +36,22 @@ public struct Caller: Sendable {
         self.client = client
     }
 
+    /// Returns a copy of the caller that claims to act as `agentID`.
     public func claiming(_ agentID: String?) -> Caller {
         var caller = self
         caller.claim = agentID
         return caller
     }
 
-    /// - Parameter position: nil leaves `asAgent` as it is.
-    public func looking(from position: String?) -> Caller {
+    /// Returns a copy of the caller with the given viewing namespace. Passing nil leaves `asAgent` unchanged.
+    public func looking(from namespace: String?) -> Caller {
         var caller = self
-        caller.asAgent = position ?? asAgent
+        caller.asAgent = namespace ?? asAgent
         return caller
     }
 
-    /// The agent that the caller says it is, unless that is no valid id.
+    /// The agent id of the caller's key, or else the id that the caller claims. Nil if the claimed id is missing or
+    /// invalid.
     var saidName: String? {
         permit?.key.agentID ?? (claim?.nonEmpty ?? name).flatMap { Validation.agentID($0) == nil ? $0 : nil }
     }
@@ -55,38 +59,43 @@ public struct Caller: Sendable {
     var permit: Permit? { if case .key(let permit) = identity { permit } else { nil } }
     var isKeyless: Bool { if case .keyless = identity { true } else { false } }
     public var hasShownSecret: Bool { if case .shared = identity { true } else { permit?.key.proof == .secret } }
-    /// nil: it may read all namespaces.
+    /// The namespaces that the caller may read, or nil if it may read all of them.
     var readable: NamespaceSet? { permit?.namespaces(for: .read) }
 
+    /// Throws unless the caller's key grants `role` in `namespace`. Callers without a cluster key always pass.
     func require(_ role: Access, in namespace: String) throws(OperationError) {
-        if let objection = permit?.objection(to: role, in: namespace) { throw OperationError(.denied(by: objection)) }
+        if let reason = permit?.objection(to: role, in: namespace) { throw OperationError(.denied(by: reason)) }
     }
 
-    /// A key acts in the name of its agent alone.
+    /// Throws if the request claims an agent id other than that of its key.
     func checkClaim() throws(OperationError) {
         guard let agent = permit?.key.agentID, let claim = claim?.nonEmpty, claim != agent else { return }
         throw OperationError(
-            .denied("the key belongs to '\(agent)', and cannot act as '\(Validation.shortened(claim))'"))
+            .denied("the key belongs to '\(agent)' and cannot act as '\(Validation.shortened(claim))'"))
     }
 
+    /// Throws unless the caller has all permissions in `access`. Namespace grants are checked separately.
     public func require(_ access: Access) throws(OperationError) {
         if rights.isSuperset(of: access) { return }
-        let place = access.isDisjoint(with: .clusterWide) ? "" : " in **"
+        let scope = access.isDisjoint(with: .clusterWide) ? "" : " in **"
         throw OperationError(
-            .denied("the caller has no right to do this: it needs \(access.names.joined(separator: " and "))\(place)"))
+            .denied("permission denied: this request needs \(access.names.joined(separator: " and "))\(scope)"))
     }
 
-    /// For the further commands of one request, which must not be taken for repetitions of its first.
+    /// A copy without the idempotency key, so that later commands of a request are not mistaken for retries of its
+    /// first.
     var withoutIdempotency: Caller {
         var caller = self
         caller.idempotency = nil
         return caller
     }
 
-    /// For what follows from a write, and has to be done although its client has left.
+    /// A copy without the client and the request options, for work that must finish even if the client disconnects.
     var detached: Caller {
         var caller = Caller(rights: rights, name: name)
-        (caller.identity, caller.address, caller.entries) = (identity, address, entries)
+        caller.identity = identity
+        caller.address = address
+        caller.entries = entries
         return caller
     }
 
@@ -97,7 +106,8 @@ public struct Caller: Sendable {
 }
 
 extension MemoryOperations {
-    /// The claim, else the name, else an anonymous id. An empty text falls through; an invalid one never does.
+    /// Returns the author of a write: the claimed id, else the name, else an anonymous id. Empty values are skipped,
+    /// but an invalid value is an error.
     func agentID(of caller: Caller) throws(OperationError) -> String {
         try caller.checkClaim()
         if let claimed = caller.claim?.nonEmpty ?? caller.name?.nonEmpty {
@@ -105,7 +115,8 @@ extension MemoryOperations {
             return claimed
         }
         guard let idempotency = caller.idempotency else { return FreshID.anonymous(options.random()) }
-        // A retry is the same request, so its answer has to name the same author as the row does.
+        // Derive the id from the idempotency key, so that the response to a retry names the same author as the stored
+        // row.
         let digest = SHA256Digest.of(Array(idempotency.key.utf8) + idempotency.requestDigest)
         return FreshID.anonymous(digest.prefix(4).reduce(UInt64(0)) { $0 << 8 | UInt64($1) })
     }

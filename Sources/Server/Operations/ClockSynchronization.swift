@@ -1,12 +1,12 @@
-/// What operations need to know about this node's clock besides its reading.
+/// Gives operations the synchronization state of this node's clock.
 public protocol ClockSynchronization: Sendable {
-    /// Compares the cluster's clocks if the last comparison is outdated. Normally it returns at once.
+    /// Compares the cluster's clocks if the last comparison is outdated. Usually returns immediately.
     func synchronize() async throws(ServiceError)
     /// The time from which a TTL is counted, in nanoseconds since 1970.
     func ttlStartNanoseconds() -> Int64
-    /// Describes how the machine's clock differs from the time that requests go by; nil if it does not.
+    /// Describes how the system clock differs from the time used for requests. Returns nil if they agree.
     func disagreement() -> String?
-    /// Why nothing may be removed by age now; nil if it may.
+    /// Returns the reason why time-based deletion is paused, or nil if it is allowed.
     func collectionObstacle() -> String?
 }
 
@@ -17,7 +17,7 @@ extension MemoryOperations {
         }
     }
 
-    /// The time for a write that sets or checks an expiry.
+    /// Returns the current time for a write that sets or checks an expiry.
     func synchronizedNow() async throws(OperationError) -> Moment {
         try await synchronizeClock()
         var moment = now()
@@ -28,7 +28,8 @@ extension MemoryOperations {
         return moment
     }
 
-    /// The time for a removal by age. Apply would silently remove nothing by a time that it does not trust.
+    /// Returns the current time for a time-based deletion. Throws if that time is not trusted yet, because apply would
+    /// then silently delete nothing.
     func collectionTime() async throws(OperationError) -> Moment {
         try await synchronizeClock()
         if let obstacle = options.clockSynchronization?.collectionObstacle() {

@@ -1,21 +1,21 @@
-// Turns texts into vectors for questions, on threads of its own.
+// Computes embeddings for queries on a dedicated thread pool.
 //
-// No write waits here. The leader's backlog brings the vectors of memories, and a question that comes earlier computes
-// those that it lacks.
+// Writes never wait for this service. The leader embeds memories in the background, and a query that arrives before
+// then computes the missing vectors itself.
 
 import Embedding
 import NIOPosix
 import StateMachine
 import Synchronization
 
-/// What computes vectors. Calls take milliseconds and may come from several threads at a time.
+/// An embedding model. Calls take milliseconds and may be made from several threads concurrently.
 public protocol TextEmbedding: Sendable {
     var model: VectorModel { get }
-    /// - Returns: `model.dimension` floats, of unit length together.
+    /// Returns a unit-length vector of `model.dimension` floats.
     func embed(_ text: String) -> [Float]
-    /// The same vectors as one by one, in the same order.
+    /// Embeds a batch of texts. The result equals that of embedding each text separately, in order.
     func embed(_ texts: [String]) -> [[Float]]
-    /// The vector to look for answers with.
+    /// Embeds a search query. Some models embed queries differently from stored texts.
     func embed(question: String) -> [Float]
 }
 
@@ -24,13 +24,15 @@ extension TextEmbedding {
     public func embed(question: String) -> [Float] { embed(question) }
 }
 
+/// Runs an embedding model on a thread pool, with a bounded queue and a cache of recent vectors.
 public final class EmbeddingService: Sendable {
+    /// The concurrency and cache limits of the service.
     public struct Options: Sendable {
-        /// Embeddings computed at the same time.
+        /// The number of embeddings computed concurrently.
         public var threads = 2
-        /// Questions that wait; a further one is answered by words alone.
+        /// The maximum number of queued queries. Further queries fall back to keyword search.
         public var waitingQueriesMax = 256
-        /// Vectors kept in case a text comes again.
+        /// The maximum number of cached vectors.
         public var cacheCountMax = 4_096
         public init() {}
     }
@@ -41,11 +43,11 @@ public final class EmbeddingService: Sendable {
     private let options: Options
     private let pool: NIOThreadPool
     private let cache: EmbeddingCache
-    /// Some models make another vector of a question than of the same words in a memory.
+    /// Queries have their own cache, because some models embed a query differently from a memory with the same text.
     private let questionCache: EmbeddingCache
     private let waitingQueries = Mutex(0)
 
-    /// Late texts go to the threads in portions of this size, so that other questions get their turn between them.
+    /// The batch size for embedding memories on demand. Small batches let other queries run in between.
     private static let latePortion = 4
 
     public init(_ embedder: any TextEmbedding, options: Options = Options()) {
@@ -61,13 +63,13 @@ public final class EmbeddingService: Sendable {
 
     public func stop() async throws { try await pool.shutdownGracefully() }
 
-    /// Lets a test wait until this many queries are queued.
+    /// Waits until at least `queries` queries are queued. For tests.
     func untilWaiting(queries: Int) async {
         while waitingQueries.withLock({ $0 < queries }) { await Task.yield() }
     }
 
-    /// Returns the vector of a query, or nil if too many queries wait or the service is stopping.
-    /// - Parameter isQuestion: false for a text that is compared with memories as one of their kind.
+    /// Returns the vector of a query, or nil if the queue is full or the service is stopping.
+    /// - Parameter isQuestion: Pass false to embed the text as if it were a memory, as the duplicate check does.
     func query(_ text: String, isQuestion: Bool = true) async -> [Float]? {
         let mayWait = waitingQueries.withLock { count in
             guard count < options.waitingQueriesMax else { return false }
@@ -82,39 +84,40 @@ public final class EmbeddingService: Sendable {
         }
     }
 
-    /// Embeds the texts of memories that have no vector yet, so that a query can find them by meaning. The last texts
-    /// come first; those that were not begun by the deadline are missing from the result.
+    /// Embeds the texts of memories that have no vector yet, so that a semantic query can find them. Texts are
+    /// processed last to first. Those not started by the deadline are omitted from the result.
     func late(_ texts: [String], until deadline: ContinuousClock.Instant) async -> [String: [Float]] {
-        // A portion that has begun outlasts the deadline, so a model that takes longer gets smaller ones.
-        let portionCount = model.dimension > Self.usualDimension ? 1 : Self.latePortion
+        // A started batch runs past the deadline, so larger and slower models get smaller batches.
+        let batchSize = model.dimension > Self.usualDimension ? 1 : Self.latePortion
         return await withTaskGroup(of: [(String, [Float])].self) { group in
             var rest = texts[...]
             var found = [String: [Float]]()
-            func beginPortion() {
-                let portion = Array(rest.suffix(portionCount))
-                guard !portion.isEmpty else { return }
-                rest = rest.dropLast(portion.count)
+            func startBatch() {
+                let batch = Array(rest.suffix(batchSize))
+                guard !batch.isEmpty else { return }
+                rest = rest.dropLast(batch.count)
                 group.addTask {
-                    Array(zip(portion, await self.inPool(until: deadline) { self.compute(portion) } ?? []))
+                    Array(zip(batch, await self.inPool(until: deadline) { self.compute(batch) } ?? []))
                 }
             }
-            for _ in 0..<options.threads { beginPortion() }
+            for _ in 0..<options.threads { startBatch() }
             while let done = await group.next() {
                 found.merge(done) { $1 }
-                beginPortion()
+                startBatch()
             }
             return found
         }
     }
 
+    /// Pairs the digest of a text with its encoded vector, as stored in a command.
     public static func entry(_ text: String, _ vector: [Float]) -> TextVectors.Entry {
         TextVectors.Entry(text: TextDigest(text), vector: VectorBytes.bytes(vector))
     }
 
-    /// Computes on the caller's thread, so that background work stays out of the clients' queue.
+    /// Embeds texts on the calling thread, so that background work does not occupy the pool that serves queries.
     public func compute(_ texts: [String]) -> [[Float]] { cache.vectors(of: texts) { embedder.embed($0) } }
 
-    /// Returns nil if the work's turn came after the deadline or the service is stopping.
+    /// Runs `body` on the pool. Returns nil if it could not start before the deadline or the service is stopping.
     private func inPool<Result: Sendable>(
         until deadline: ContinuousClock.Instant? = nil, _ body: @escaping @Sendable () -> Result
     ) async -> Result? {

@@ -1,13 +1,14 @@
 import Synchronization
 
-/// Which entries of the log one traced request wrote and saw.
+/// Records which log entries a traced request wrote and read.
 ///
-/// An index means the same entry on every node, so it ties a trace to what the other nodes did.
+/// A log index identifies the same entry on every node, so it links the trace to the activity of other nodes.
 public final class EntryNotes: Sendable {
+    /// The log indexes recorded so far.
     public struct Indexes: Hashable, Sendable {
-        /// From its first entry to its last one. Those of other requests may lie between them.
+        /// The range from the request's first entry to its last. It may include entries of other requests.
         public var written: ClosedRange<UInt64>?
-        /// The last entry that a read saw.
+        /// The applied index at the request's most recent read.
         public var read: UInt64?
     }
 

@@ -1,4 +1,4 @@
-// Requests and results are made of the store's own values, so a surface gets them with this module.
+// Requests and results use the store's own types, so importing Operations also imports these modules.
 
 @_exported import Service
 @_exported import StateMachine

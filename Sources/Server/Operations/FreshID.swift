@@ -1,6 +1,6 @@
-/// The ids that a node hands out before it proposes, because apply must not use chance.
+/// Generates ids before a command is proposed, because apply must be deterministic and cannot use randomness.
 enum FreshID {
-    /// A lower-case hyphenated UUID of version 4 (RFC 9562, section 5.4).
+    /// Returns a lower-case, hyphenated version 4 UUID (RFC 9562, section 5.4).
     static func uuid(_ random: (high: UInt64, low: UInt64)) -> String {
         let high: UInt64 = random.high & 0xffff_ffff_ffff_0fff | 0x4000
         let low: UInt64 = random.low & 0x3fff_ffff_ffff_ffff | 0x8000_0000_0000_0000
@@ -20,7 +20,7 @@ enum FreshID {
         }
     }
 
-    /// `anonymous:req-` and 8 hexadecimal digits.
+    /// Returns an anonymous agent id: `anonymous:req-` followed by 8 hexadecimal digits.
     static func anonymous(_ random: UInt64) -> String {
         var text = "anonymous:req-"
         for shift in stride(from: 28, through: 0, by: -4) {
@@ -30,7 +30,7 @@ enum FreshID {
         return text
     }
 
-    /// Whether the text is a whole id in the form this server makes, so that it cannot be meant as a prefix.
+    /// Returns whether `id` is a complete UUID in the format that this server generates, and thus not a prefix.
     static func isWhole(_ id: String) -> Bool {
         guard id.utf8.count == 36 else { return false }
         for (index, byte) in id.utf8.enumerated() {

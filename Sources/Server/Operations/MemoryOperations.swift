@@ -1,9 +1,10 @@
 import Logging
 
-/// Everything one can do with the store: a typed request and a `Caller` in, a typed result out.
+/// The operations on the store, shared by all interfaces. Each takes a typed request and a `Caller`, and returns a
+/// typed result.
 ///
-/// The operations are in the extensions, by subject; this file is their way to the cluster. Every rule that two surfaces
-/// would share stands in this module, and `service` is internal so that no surface can pass by one.
+/// The operations are defined in extensions, grouped by subject. This file holds their common read and write paths. All
+/// rules that HTTP and MCP share live in this module, and `service` is internal so that no interface can bypass them.
 public final class MemoryOperations: Sendable {
     typealias Read<Value> = @Sendable (StoreReader) throws(StoreError) -> Value
 
@@ -11,7 +12,7 @@ public final class MemoryOperations: Sendable {
     let cluster: (any ClusterService)?
     let backups: (any BackupSource)?
     private let answeringModel: @Sendable () -> EmbeddingService?
-    /// The cluster may change its model at any time, so one question asks for it once.
+    /// The active embedding model. It can change at any time, so a query should read this property only once.
     var embedding: EmbeddingService? { answeringModel() }
     let reranking: RerankingService?
     let options: OperationOptions
@@ -20,12 +21,12 @@ public final class MemoryOperations: Sendable {
     let doorCounts: DoorCounts
 
     /// - Parameters:
-    ///   - cluster: nil when membership cannot be seen or changed through this node.
-    ///   - embedding: nil when recall goes by words alone.
-    ///   - answeringModel: takes the place of `embedding` where the model can change.
-    ///   - reranking: nil when no recall is reranked.
-    ///   - peers: nil when there are no stores of v0.6.3 beside this one.
-    ///   - backups: nil when this node hands out none.
+    ///   - cluster: Nil if membership cannot be read or changed through this node.
+    ///   - embedding: Nil for keyword-only recall.
+    ///   - activeModel: Returns the current model. Use it instead of `embedding` if the model can change.
+    ///   - reranking: Nil disables reranking.
+    ///   - peers: Nil if this cluster has no federation peers.
+    ///   - backups: Nil if this node does not serve backups.
     public init(
         service: any MemoryService, cluster: (any ClusterService)? = nil, embedding: EmbeddingService? = nil,
         answeringModel: (@Sendable () -> EmbeddingService?)? = nil, reranking: RerankingService? = nil,
@@ -42,10 +43,10 @@ public final class MemoryOperations: Sendable {
         doorCounts = DoorCounts(clock: options.steadyClock)
     }
 
-    /// One reading of the cluster's clock.
+    /// One reading of the cluster clock.
     struct Moment {
         var nanoseconds: Int64
-        /// These two are set while the machine's clock differs from the cluster's.
+        /// This property and `clockDisagreement` are set only while the system clock differs from the cluster time.
         var laterClockNanoseconds: Int64?
         var clockDisagreement: String?
 
@@ -58,10 +59,10 @@ public final class MemoryOperations: Sendable {
 
     // MARK: Reads
 
-    /// Waits until this node is as fresh as the caller asks, and reads.
+    /// Authorizes the caller, waits for its consistency level, and reads from the store.
     /// - Parameters:
-    ///   - isBrief: the read takes microseconds, which is less than a change of thread.
-    ///   - body: gets the time by which memories count as expired.
+    ///   - isBrief: Whether the read takes only microseconds, so that it is cheaper to run on the calling thread.
+    ///   - body: The read. It receives the time against which expiry is checked.
     func query<Value: Sendable>(
         _ name: String, _ caller: Caller, needs access: Access = .read, isBrief: Bool = false,
         _ body: @escaping @Sendable (StoreReader, Moment) throws(StoreError) -> Value
@@ -85,26 +86,28 @@ public final class MemoryOperations: Sendable {
         }
     }
 
-    /// Reads what this node has now, which may be newer than what a barrier has waited for.
-    /// - Parameter isHint: the brief read only looks for similar titles, which needs no commit of the newest writes.
+    /// Reads this node's current state, restricted to the caller's visibility. That state may be newer than the one
+    /// that the barrier waited for.
+    /// - Parameter isHint: Whether the brief read only looks up similar titles, which does not require the latest
+    ///   writes to be committed to the database.
     func read<Value: Sendable>(
         _ name: String, _ caller: Caller, after barrier: StateStamp? = nil, isBrief: Bool = false, isHint: Bool = false,
         _ body: @escaping Read<Value>
     ) async throws(OperationError) -> Stamped<Value> {
-        let position = caller.asAgent
+        let viewingNamespace = caller.asAgent
         let namespaces = caller.readable
         let agentID = caller.permit?.key.agentID
-        try check(position.flatMap(Validation.namespace), of: "as_agent")
+        try check(viewingNamespace.flatMap(Validation.namespace), of: "as_agent")
         let stamping: Read<Stamped<Value>> = { (reader) throws(StoreError) in
             var stamp = barrier ?? StateStamp(appliedIndex: 0)
             stamp.appliedIndex = reader.appliedIndex
-            let confined = reader.looking(from: position).confined(to: namespaces, agentID: agentID)
+            let confined = reader.looking(from: viewingNamespace).confined(to: namespaces, agentID: agentID)
             return Stamped(value: try body(confined), stamp: stamp)
         }
         let result: Stamped<Value>
         do throws(ServiceError) {
-            // From a position, any number of hidden rows may have to be passed over.
-            if isBrief, position == nil,
+            // A read with a viewing namespace is never brief, because it may skip any number of hidden rows.
+            if isBrief, viewingNamespace == nil,
                 let brief = try isHint ? service.readHintIfIdle(stamping) : service.readIfIdle(stamping)
             {
                 result = brief
@@ -116,13 +119,13 @@ public final class MemoryOperations: Sendable {
         } catch {
             throw failure(error, during: name)
         }
-        // The door may have judged by an older state than the one that was read.
+        // The caller may have been authenticated against an older state than the one just read.
         try readmit(caller)
         caller.entries?.noteRead(at: result.stamp)
         return result
     }
 
-    /// For what an answer can do without. A failure of the store is logged all the same.
+    /// Performs an optional read and returns nil on failure. Storage errors are still logged.
     func readIfPossible<Value: Sendable>(
         _ name: String, _ caller: Caller, isBrief: Bool = false, isHint: Bool = false, _ body: @escaping Read<Value>
     ) async -> Value? {
@@ -131,14 +134,16 @@ public final class MemoryOperations: Sendable {
 
     // MARK: Writes
 
-    /// - Parameter mayMissQuorum: too few peers are no failure of the operation.
+    /// Authorizes the caller, proposes a command and waits for its outcome.
+    /// - Parameter mayMissQuorum: If true, a missed federation quorum is reported in the result instead of being
+    ///   thrown.
     func submit(
         _ command: Command, _ caller: Caller, needs access: Access = .write, at now: Moment,
         mayMissQuorum: Bool = false, terms: CommandTerms = CommandTerms()
     ) async throws(OperationError) -> Committed {
         try caller.require(access)
         try caller.checkClaim()
-        // Apply checks the command's time against the agreed one.
+        // Apply checks the command's timestamp against the agreed cluster time.
         try await synchronizeClock()
         var envelope = CommandEnvelope(
             timeNanoseconds: now.nanoseconds, idempotency: terms.isDryRun ? nil : caller.idempotency, command: command,
@@ -156,7 +161,8 @@ public final class MemoryOperations: Sendable {
         if case .refused(.notAdmitted, _) = committed.outcome { throw notAdmitted() }
         switch committed.outcome {
         case .updated(let memory), .versionConflict(let memory):
-            // Kept outcomes go by the agent, so this one may have been meant for a wider key of it.
+            // Idempotent outcomes are stored per agent, so this one may belong to another key of the agent that has
+            // wider access.
             if caller.readable?.contains(memory.namespace) == false { throw .notFound(at: committed.stamp) }
         default: break
         }
@@ -166,20 +172,24 @@ public final class MemoryOperations: Sendable {
         return committed
     }
 
-    /// While a member runs an earlier build, a write goes without the terms that it can do without.
-    private func proposable(_ asked: CommandTerms, _ caller: Caller) async throws(OperationError) -> CommandTerms? {
+    /// Returns the command options that the cluster's feature level supports. While a member runs an older build,
+    /// options that are not binding are dropped.
+    private func proposable(_ requested: CommandTerms, _ caller: Caller) async throws(OperationError) -> CommandTerms? {
         try check(caller.asAgent.flatMap(Validation.namespace), of: "as_agent")
-        var terms = asked
-        terms.position = caller.asAgent
-        if terms.areBinding { return terms }
+        var commandOptions = requested
+        commandOptions.position = caller.asAgent
+        if commandOptions.areBinding { return commandOptions }
         let hasOwnedKey = caller.idempotency != nil && caller.saidName != nil
-        if hasOwnedKey || terms != CommandTerms() { await waitForFirstLevel(caller) }
-        if terms != CommandTerms() { return try await hasLevel(FeatureLevel.rules, caller) ? terms : nil }
-        // Even empty terms tell apply that the key comes with its owner.
-        return caller.idempotency != nil && service.featureLevel() >= FeatureLevel.rules ? terms : nil
+        if hasOwnedKey || commandOptions != CommandTerms() { await waitForFirstLevel(caller) }
+        if commandOptions != CommandTerms() {
+            return try await hasLevel(FeatureLevel.rules, caller) ? commandOptions : nil
+        }
+        // Even empty options signal to apply that the idempotency key is scoped to its agent.
+        return caller.idempotency != nil && service.featureLevel() >= FeatureLevel.rules ? commandOptions : nil
     }
 
-    /// A new cluster takes writes some heartbeats before it has a level, and its first ones should not miss the rules.
+    /// Waits briefly for a new cluster's first feature level. The cluster accepts writes a few heartbeats before it has
+    /// one, and those writes would otherwise lose their options.
     private func waitForFirstLevel(_ caller: Caller) async {
         guard !service.hasBaseline() else { return }
         let deadline = ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: 1_000) / 2)
@@ -188,13 +198,14 @@ public final class MemoryOperations: Sendable {
         }
     }
 
-    /// A node that has just joined does not know the level yet, so it catches up before it says no.
+    /// Returns whether the cluster has reached a feature level. A node that has just joined may not know the level yet,
+    /// so it catches up before returning false.
     func hasLevel(_ level: UInt16, _ caller: Caller) async throws(OperationError) -> Bool {
         if service.featureLevel() < level { try await barrier(.linearizable, caller) }
         return service.featureLevel() >= level
     }
 
-    /// Submits a command that ends in a number of rows.
+    /// Submits a command whose outcome is a row count.
     func count(
         _ command: Command, _ caller: Caller, needs access: Access = .write, at now: Moment,
         terms: CommandTerms = CommandTerms()
@@ -204,9 +215,9 @@ public final class MemoryOperations: Sendable {
         return committed.with(count)
     }
 
-    func failure(_ error: ServiceError, during what: String) -> OperationError {
+    func failure(_ error: ServiceError, during operation: String) -> OperationError {
         if case .storage(let reason) = error {
-            options.logger.error("store failed", metadata: ["during": "\(what)", "reason": "\(reason)"])
+            options.logger.error("store failed", metadata: ["during": "\(operation)", "reason": "\(reason)"])
         }
         return OperationError(.service(error))
     }

@@ -1,38 +1,39 @@
-/// Why an operation did not do what it was asked. The words are those of v0.6.3; each surface adds its own codes.
+/// The error type of all operations. Its messages match those of v0.6.3, and each interface adds its own status codes.
 public struct OperationError: Error, Sendable, CustomStringConvertible {
+    /// The kind of failure, which interfaces map to a status code.
     public indirect enum Reason: Sendable {
-        /// A value breaks a rule.
+        /// A value failed validation.
         case invalid(String)
-        /// Each value is well formed, but the request cannot be meant.
+        /// The values are well formed, but the request cannot be processed.
         case unprocessable(String)
         case tooLarge(String)
         case notFound(String)
         case denied(String)
-        /// The caller has no valid key. Absent, unknown, revoked and expired ones are not told apart.
+        /// The caller has no valid key. Missing, unknown, revoked and expired keys are indistinguishable.
         case notAdmitted
         case limited(String, retrySeconds: Int)
-        /// Something else is in the way.
+        /// The request conflicts with the current state.
         case conflict(String)
         case versionConflict(current: Memory, expected: UInt64)
-        /// The operation needs the embedding model, which is absent or busy.
+        /// The operation needs the embedding model, which is not loaded or is overloaded.
         case noEmbedder(String)
-        /// The write is committed here, but too few peers have it.
+        /// The write is committed in this cluster, but too few federation peers have it.
         case quorumNotMet(QuorumStanding, reason: String)
         case failed(String)
         case service(ServiceError)
         case cluster(ClusterRefusal)
 
-        static func denied(by objection: String, action: String = "") -> Reason {
+        static func denied(by reason: String, action: String = "") -> Reason {
             .denied(
-                "\(action)denied by \(objection.hasPrefix(Permit.objectionPrefix) ? "" : "governance: ")\(objection)")
+                "\(action)denied by \(reason.hasPrefix(Permit.objectionPrefix) ? "" : "governance: ")\(reason)")
         }
     }
 
     public var reason: Reason
-    /// The state in which it was decided, when the store was asked.
+    /// The store state in which the error arose, or nil if the store was not accessed.
     public var stamp: StateStamp?
 
-    /// This is for the log; a surface makes its answer from `reason`.
+    /// The text for logs. Interfaces build their responses from `reason` instead.
     public var description: String { if case .service(.storage(let text)) = reason { text } else { "\(reason)" } }
 
     init(_ reason: Reason, at stamp: StateStamp? = nil) {
@@ -52,14 +53,14 @@ public struct OperationError: Error, Sendable, CustomStringConvertible {
     }
 }
 
-/// Throws what a function of `Validation` has found.
-/// - Parameter field: is named before the problem.
+/// Throws an `invalid` error if a `Validation` function returned a problem.
+/// - Parameter field: A field name to put in front of the message.
 func check(_ problem: String?, of field: String? = nil) throws(OperationError) {
     if let problem { throw .invalid(field.map { "invalid \($0): \(problem)" } ?? problem) }
 }
 
 extension MemoryOperations {
-    /// The error for an outcome that is not what the operation hoped for.
+    /// Converts an outcome other than the operation's success case into an error.
     func refusal(_ committed: Committed) -> OperationError {
         OperationError(reason(committed.outcome), at: committed.stamp)
     }
@@ -86,7 +87,8 @@ extension MemoryOperations {
         case .pendingMissing: .notFound("pending action not found or already decided")
         case .alreadyDecided: .conflict("already decided: status=\(detail)")
         case .wrongApprover, .voterUnknown: .denied("approve rejected: \(refusal) (\(detail))")
-        case .ownRequest: .denied("approve rejected: '\(detail)' asked for this, and somebody else has to approve it")
+        case .ownRequest:
+            .denied("approve rejected: '\(detail)' requested this action, so another agent must approve it")
         case .notAdmitted: .notAdmitted
         case .keyConflict: .conflict(detail)
         case .badSignature: .unprocessable("invalid signature: \(detail)")
@@ -98,8 +100,8 @@ extension MemoryOperations {
         case .stillThere: .conflict("memory \(detail) exists; delete or archive it before restoring the older one")
         case .notAnAncestor: .invalid("the target is not an ancestor of namespace '\(detail)'")
         case .tooManySubscriptions: .invalid("subscriptions are limited to \(detail)")
-        case .tooManyTags: .invalid("too many tags in all of the memories (max \(detail))")
-        case .tooManyAliases: .invalid("too many aliases of one entity (max \(detail))")
+        case .tooManyTags: .invalid("too many tags across the memories (max \(detail))")
+        case .tooManyAliases: .invalid("too many aliases for one entity (max \(detail))")
         }
     }
 }

@@ -1,28 +1,28 @@
 import Glibc
 import Logging
 
-/// What operations take from their surroundings: clock, chance, deadlines, lifetimes.
+/// The node-local inputs of operations: the clock, randomness, timeouts and default TTLs.
 ///
-/// Apply never reads these, because replicas must decide by the values in a command alone.
+/// Apply never reads these, because replicas must decide based only on the values in a command.
 public struct OperationOptions: Sendable {
-    /// Wall clock, nanoseconds since 1970 UTC.
+    /// Returns the wall-clock time in nanoseconds since 1970 UTC.
     public var clockNanoseconds: @Sendable () -> Int64
-    /// nil when the clock is not compared with others.
+    /// Nil if this node's clock is not compared with those of other nodes.
     public var clockSynchronization: (any ClockSynchronization)?
-    /// 64 unpredictable bits.
+    /// Returns 64 unpredictable bits.
     public var random: @Sendable () -> UInt64
     public var timeToLive: TimeToLive
-    /// Whether what expires or is forgotten goes to the archive.
+    /// Whether expired and forgotten memories are archived instead of deleted.
     public var archivesOnCollect: Bool
-    /// How long a write may wait for its outcome, milliseconds.
+    /// How long a write may wait for its outcome.
     public var writeTimeoutMilliseconds: Int
-    /// How long a read may wait to be fresh enough, milliseconds.
+    /// How long a read may wait for its read barrier, and for a read thread.
     public var readTimeoutMilliseconds: Int
     public var logger: Logger
     public var door: DoorOptions
-    /// The limits of keys go by this clock, which nobody sets.
+    /// The monotonic clock used for rate limits.
     var steadyClock: @Sendable () -> ContinuousClock.Instant = { .now }
-    /// About so much is written by one command of a large removal.
+    /// The approximate number of bytes written by one command of a large removal.
     public var removalStepBytes: Int
 
     public init(

@@ -1,32 +1,38 @@
-// Rows of one state of the store. Few are in memory; many are read piece by piece while the client takes them.
+// Query results from one snapshot of the store. Small results are loaded into memory, and large ones are streamed to
+// the client in chunks.
 
+/// The rows of a result, either loaded into memory or still to be read from a pinned snapshot.
 public enum Rows<Row: WeighedRow>: Sendable {
     case loaded([Row])
-    /// `MemoryOperations.piece` reads these.
+    /// Read these rows with `MemoryOperations.chunk`.
     case pinned(PinnedRows<Row>)
 }
 
+/// A cursor over rows, together with the pinned snapshot that it reads from.
 public struct PinnedRows<Row: WeighedRow>: Sendable {
     var cursor: RowCursor<Row>
     var state: PinnedRead
 }
 
+/// One page of a paginated list.
 public struct Page<Row: WeighedRow>: Sendable {
     public var count: Int
     public var rows: Rows<Row>
-    /// The row behind which the next page begins; nil when this page is not full.
+    /// The row after which the next page starts, or nil if this page is not full.
     public var continuation: Row?
 }
 
+/// The size limits of pages and of streamed chunks.
 public enum PageLimits {
     public static let rowsMax = 1_000
-    /// A page that weighs more is not held in memory.
+    /// Pages larger than this are streamed instead of being held in memory.
     static let loadedBytesMax = 2 << 20
     static let pieceBytes = 192 << 10
 }
 
 extension StoreReader {
-    /// - Returns: nil when the rows are too many to load, and no further state can be kept.
+    /// Loads the selected rows, or pins the snapshot if they are too large to load. Returns nil if a pin is needed but
+    /// not available.
     func page<Row>(_ selection: Selection<Row>, limit: Int) throws(StoreError) -> Page<Row>? {
         let (rows, rest) = try selection.cursor.next(self, PageLimits.loadedBytesMax)
         let isFull = selection.count == limit
@@ -41,13 +47,13 @@ extension StoreReader {
 }
 
 extension MemoryOperations {
-    /// A query that may have to pin its state, and returns nil when it cannot. It is then tried again for as long
-    /// as a read may wait.
+    /// Runs a query that may need to pin its snapshot. If `body` returns nil because it could not, the query is retried
+    /// with backoff until the read timeout.
     func pagedQuery<Value: Sendable>(
         _ name: String, _ caller: Caller, _ body: @escaping @Sendable (StoreReader, Moment) throws(StoreError) -> Value?
     ) async throws(OperationError) -> Stamped<Value> {
         let deadline = ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: options.readTimeoutMilliseconds))
-        let refusal = OperationError(.service(.overloaded(reason: "too many large answers are under way")))
+        let refusal = OperationError(.service(.overloaded(reason: "too many large responses are in progress")))
         var pause = Duration.milliseconds(100)
         while true {
             let found = try await query(name, caller, body)
@@ -58,14 +64,14 @@ extension MemoryOperations {
         }
     }
 
-    /// Reads the next rows, and encodes them on the thread that read them.
-    /// - Returns: `rest` is nil behind the last row.
+    /// Reads the next chunk of rows and encodes it on the same read thread.
+    /// - Returns: The encoded rows, and the remaining rows or nil after the last chunk.
     public func piece<Row>(
         of rows: PinnedRows<Row>, _ caller: Caller, encode: @escaping @Sendable ([Row]) -> [UInt8]
     ) async throws(OperationError) -> (bytes: [UInt8], rest: PinnedRows<Row>?) {
         try readmit(caller)
         do throws(ServiceError) {
-            // There is no deadline, because an answer that has begun can no longer be refused.
+            // There is no deadline, because a response that has started streaming can no longer be rejected.
             return try await service.read(ReadTurn(client: caller.client, name: "piece"), in: rows.state) {
                 (reader) throws(StoreError) in
                 let (found, rest) = try rows.cursor.next(reader, PageLimits.pieceBytes)
@@ -78,13 +84,13 @@ extension MemoryOperations {
         }
     }
 
-    /// Encodes a large result on a reading thread, so that the surface's own thread stays free for other clients.
+    /// Encodes a large result on a read thread, so that the event loop stays free for other clients.
     public func encodeAside(
         _ caller: Caller, _ encode: @escaping @Sendable () -> [UInt8]
     ) async throws(OperationError) -> [UInt8] {
-        var turn = ReadTurn(client: caller.client)
-        turn.isFinishing = true
-        do { return try await service.read(turn, in: nil) { _ in encode() } } catch {
+        var context = ReadTurn(client: caller.client)
+        context.isFinishing = true
+        do { return try await service.read(context, in: nil) { _ in encode() } } catch {
             throw failure(error, during: "encoding")
         }
     }

@@ -1,18 +1,20 @@
-// Has the reranker read the candidates of recalls, as many as each one's time allows.
+// Runs the reranker on the candidates of each recall, scoring as many as the time budget allows.
 //
-// The service has its own threads, less urgent than those of any request, and holds no connection to the store. The
-// time is kept by whoever asks and not by those threads, so an answer is not late however busy the machine is.
+// The service has its own low-priority threads and no connection to the store. The waiting request enforces the
+// deadline, not those threads, so a busy machine does not delay the response.
 
 import Glibc
 import NIOPosix
 import Synchronization
 
-/// What reads a question together with texts. Calls take milliseconds for each text, and may come from several threads.
+/// A model that scores texts for relevance to a query. Calls take milliseconds per text and may be made from several
+/// threads.
 public protocol TextReranking: Sendable {
     var name: String { get }
-    /// Whether it reads other languages than English.
+    /// Whether the model supports languages other than English.
     var isMultilingual: Bool { get }
-    /// - Parameter take: gets the logits of the next few texts, in their order, and returns whether to go on.
+    /// Scores the texts in small batches.
+    /// - Parameter take: Receives the logits of each batch, in order, and returns whether to continue.
     func score(_ texts: [String], for question: String, take: ([Float]) -> Bool)
 }
 
@@ -20,32 +22,34 @@ extension TextReranking {
     public var isMultilingual: Bool { false }
 }
 
+/// Runs reranker models on a thread pool, with a bounded queue and a time budget per recall.
 public final class RerankingService: Sendable {
+    /// The defaults and limits of reranking.
     public struct Options: Hashable, Sendable {
-        /// Whether a recall that does not say is reranked.
+        /// Whether recalls are reranked when the request does not specify it.
         public var isDefault = true
-        /// It is not while a multilingual model answers and the reranker knows English only, because it would undo what
-        /// that model finds in other languages.
+        /// Whether to skip reranking by default when the embedding model is multilingual and the reranker is
+        /// English-only. The reranker would undo that model's matches in other languages.
         public var yieldsToMultilingual = false
-        /// So many of the best candidates are read.
+        /// The number of top candidates to score.
         public var candidatesMax = 30
-        /// What a recall may spend on waiting for the reranker and on being read.
+        /// The time that a recall may spend on reranking, including time in the queue.
         public var budgetMilliseconds = 150
-        /// Recalls that are read at the same time.
+        /// The number of recalls that are reranked concurrently.
         public var threads = 1
-        /// Recalls that wait or are being read; a further one is answered without the reranker.
+        /// The maximum number of queued and running recalls. Further recalls skip reranking.
         public var waitingMax = 64
         public init() {}
     }
 
     let options: Options
     private let usual: any TextReranking
-    /// For what may not be English; nil: no reranker knows other languages.
+    /// The reranker for text that may not be English, or nil if no reranker is multilingual.
     private let multilingual: (any TextReranking)?
     private let pool: NIOThreadPool
     private let waitingCount = Mutex(0)
 
-    /// - Parameter multilingual: a second reranker, for questions and memories that may not be in English.
+    /// - Parameter multilingual: A second reranker, for queries and memories that may not be in English.
     public init(_ reranker: any TextReranking, multilingual: (any TextReranking)? = nil, options: Options = Options()) {
         usual = reranker
         self.multilingual = multilingual ?? (reranker.isMultilingual ? reranker : nil)
@@ -56,13 +60,14 @@ public final class RerankingService: Sendable {
 
     public var name: String { usual.name }
 
-    /// nil: no reranker knows other languages.
+    /// The name of the multilingual reranker, or nil if there is none.
     var multilingualName: String? { multilingual?.name }
 
     public func stop() async throws { try await pool.shutdownGracefully() }
 
-    /// - Parameter inOtherLanguage: the question or the texts may not be in English.
-    /// - Returns: the logits of the first texts, as many as were read within `budget`.
+    /// Scores `texts` in order until the budget runs out.
+    /// - Parameter inOtherLanguage: Whether the query or the texts may not be in English.
+    /// - Returns: The logits of the leading texts that were scored within `budget`.
     func logits(
         of texts: [String], for question: String, inOtherLanguage: Bool = false, within budget: Duration
     ) async -> [Float] {
@@ -97,9 +102,9 @@ public final class RerankingService: Sendable {
         func deliver(_ logits: [Float]) -> Bool {
             if case .terminated = sink.yield(logits) { false } else { true }
         }
-        // The time may have run out in the queue.
+        // The deadline may have passed while the job was queued.
         guard deliver([]) else { return }
-        // On Linux this concerns the calling thread alone. It is refused only where the thread is less urgent already.
+        // On Linux this affects only the calling thread. It fails only if the thread's priority is already lower.
         _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10)
         reranker.score(texts, for: question, take: deliver)
     }

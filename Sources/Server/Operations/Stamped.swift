@@ -1,17 +1,19 @@
-// A result together with the state of the store that it belongs to.
+// Results tagged with the store state that they came from.
 
+/// The log position and staleness of a result. The HTTP interface reports them in response headers.
 public struct StateStamp: Hashable, Sendable {
     /// The index of the write, or of the last entry that the read saw.
     public var appliedIndex: UInt64
-    /// The caller accepted a state that may be behind.
+    /// Whether the caller requested a stale read.
     public var isStale = false
-    /// How far behind it is at most; nil when nobody can tell.
+    /// An upper bound on staleness, or nil if it is unknown.
     public var ageMilliseconds: UInt64?
 }
 
+/// The result of an operation, together with the store state that it came from.
 public struct Stamped<Value: Sendable>: Sendable {
     public var value: Value
-    /// nil when the store was not asked.
+    /// Nil if the store was not accessed.
     public var stamp: StateStamp?
 
     func with<Other>(_ other: Other) -> Stamped<Other> { Stamped<Other>(value: other, stamp: stamp) }
@@ -22,7 +24,7 @@ extension Committed {
     func with<Value>(_ value: Value) -> Stamped<Value> { Stamped(value: value, stamp: stamp) }
 }
 
-/// What becomes of a write that a policy judges, unless it is denied.
+/// The result of a write that a namespace policy either allowed or queued for approval. A denied write throws instead.
 public enum Governed<Value: Sendable>: Sendable {
     case done(Value)
     case waitsForApproval(pendingID: String, memoryID: String?)

@@ -1,27 +1,26 @@
-// What the routes under `/cluster/v1` see of membership and leadership.
-//
-// `MembershipService` implements this protocol. Its refusals are plain values, which the routes turn into HTTP.
+// The membership and leadership interface that the `/cluster/v1` routes use.
 
-/// Why a change did not happen, or is not known to have happened; always in words for the operator.
+/// Why a membership or leadership change failed, or has an unknown outcome. Each case carries an operator message.
 public enum ClusterRefusal: Error, Hashable, Sendable {
-    /// Names something that is not there. 404.
+    /// The request names a member that does not exist. HTTP 404.
     case notFound(String)
-    /// Makes no sense in the cluster as it is. 409.
+    /// The request conflicts with the current membership. HTTP 409.
     case conflict(String)
-    /// Nothing was changed, because the cluster cannot do it now. 503 with Retry-After.
+    /// The cluster cannot make the change now, and nothing was changed. HTTP 503 with Retry-After.
     case unavailable(String)
-    /// It was handed to the log and its end was not seen in time. 503.
+    /// The change was proposed, but its result was not seen before the timeout. HTTP 503.
     case outcomeUnknown(String)
-    /// Leadership did not move in time. 504.
+    /// The leadership transfer did not finish before the timeout. HTTP 504.
     case timedOut(String)
 }
 
+/// The result of a membership change, which may still be in progress.
 public struct MembershipOutcome: Hashable, Sendable {
-    /// False: the first step is committed and the cluster finishes the rest by itself.
+    /// False if only the first step is committed. The cluster completes the remaining steps automatically.
     public var isFinished: Bool
-    /// What is still to come; empty when it is finished.
+    /// Describes the remaining steps. Empty when the change is finished.
     public var pending: String
-    /// Log index of the first step; nil when nothing had to be written.
+    /// The log index of the first step, or nil if the change needed no log entry.
     public var index: UInt64?
     /// The ids of the new members, in the order of the request.
     public var addedIDs: [UInt64]
@@ -35,6 +34,7 @@ public struct MembershipOutcome: Hashable, Sendable {
     }
 }
 
+/// The leader and term after a leadership transfer, and how long the transfer took.
 public struct TransferOutcome: Hashable, Sendable {
     public var leaderID: UInt64
     public var term: UInt64
@@ -46,11 +46,12 @@ public struct TransferOutcome: Hashable, Sendable {
     }
 }
 
+/// Reads and changes the cluster's membership and leadership. `MembershipService` implements it.
 public protocol ClusterService: Sendable {
-    /// Returns the membership as this node knows it, which needs no leader.
+    /// Returns this node's local view of the membership. Works without a leader.
     func membership() async -> MembershipView
-    /// Makes the change and waits until the cluster has finished it, at most `waitMilliseconds`.
+    /// Starts a membership change and waits up to `waitMilliseconds` for the cluster to finish it.
     func change(_ plan: MembershipPlan, waitMilliseconds: Int) async throws(ClusterRefusal) -> MembershipOutcome
-    /// Moves leadership to `target`, or to whoever is fittest, and waits until a node leads that did not before.
+    /// Transfers leadership to `target`, or to the best candidate if it is nil, and waits until a different node leads.
     func transfer(to target: UInt64?, waitMilliseconds: Int) async throws(ClusterRefusal) -> TransferOutcome
 }

@@ -1,30 +1,31 @@
-/// The order in which reads get a thread. It is a plain value without threads or clocks.
+/// Decides which waiting read runs next. This is a plain value that uses no threads or clocks.
 ///
-/// Half of the time goes to the oldest read and half to the cheapest. So a cheap read waits for one costly read at most,
-/// and no read waits much more than twice as long as in a plain queue. Long reads never take the last thread.
+/// Half of the CPU time goes to the oldest read and half to the cheapest. A cheap read therefore waits for at most one
+/// expensive read, and no read waits much more than twice as long as in a FIFO queue. One thread is always reserved for
+/// short reads.
 struct FairQueue<Job> {
     struct Entry {
         var job: Job
         var turn: ReadTurn
-        /// The processor time that the read is expected to take.
+        /// The expected CPU time of the read.
         var cost: Duration
         var isLong: Bool
 
-        /// The processor time after which a short read counts as long. Strangers get little, because many may come at
-        /// once. A read that was short before gets enough for a cold cache.
+        /// The CPU time after which a short read is reclassified as long. A read of unknown cost gets a small slice,
+        /// because many can arrive at once. A read that was short last time gets enough to allow for a cold cache.
         var slice: Duration { (cost == FairQueue.unknownCost ? cost : FairQueue.shortCostMax) * 2 }
     }
     private struct Line {
-        /// They stand in the order of their arrival.
+        /// The waiting reads, in arrival order.
         var entries: [Entry] = []
-        /// So much may still pass the oldest entry.
+        /// The total cost of cheaper reads that may still overtake the oldest entry.
         private var credit = Duration.zero
 
         mutating func take() -> Entry? {
             guard let cheapest = entries.indices.min(by: { entries[$0].cost < entries[$1].cost }) else { return nil }
-            let passes = cheapest > 0 && (credit > .zero || entries[cheapest].turn.isFinishing)
-            let entry = entries.remove(at: passes ? cheapest : 0)
-            if !entry.turn.isFinishing { credit = passes ? credit - entry.cost : min(credit, .zero) + entry.cost }
+            let overtakes = cheapest > 0 && (credit > .zero || entries[cheapest].turn.isFinishing)
+            let entry = entries.remove(at: overtakes ? cheapest : 0)
+            if !entry.turn.isFinishing { credit = overtakes ? credit - entry.cost : min(credit, .zero) + entry.cost }
             return entry
         }
     }
@@ -33,11 +34,12 @@ struct FairQueue<Job> {
         var name: String
     }
 
-    /// A read that is expected to take more processor time than this is long.
+    /// A read whose expected CPU time exceeds this limit is classified as long.
     static var shortCostMax: Duration { .milliseconds(10) }
-    /// What a client's first read of a kind is taken to cost.
+    /// The assumed cost of a client's first read with a given name.
     static var unknownCost: Duration { .milliseconds(1) }
-    /// Finishing frees memory, so it counts as cheaper than every read but those known to be tiny, which need little.
+    /// The nominal cost of encoding a response. Encoding frees memory, so it runs before all reads except those known
+    /// to be tiny, which use little memory.
     private static var finishingRank: Duration { .microseconds(900) }
     private static var unknownLongCost: Duration { .milliseconds(100) }
     private static var habitsMax: Int { 50_000 }
@@ -46,32 +48,34 @@ struct FairQueue<Job> {
     private var short = Line()
     private var long = Line()
     private var costs: [Habit: Duration] = [:]
-    /// What the last long read of each name took, whoever asked.
+    /// The cost of the most recent long read with each name, across all clients.
     private var longCosts: [String: Duration] = [:]
 
-    /// - Parameter longPlaces: how many long reads may run at a time.
+    /// - Parameter longSlots: The maximum number of long reads that may run concurrently.
     init(longPlaces: Int) { self.longPlaces = longPlaces }
 
     var count: Int { short.entries.count + long.entries.count }
     var hasShort: Bool { !short.entries.isEmpty }
 
-    /// - Parameter isLong: the read has given way once, and must not have to again.
-    mutating func add(_ job: Job, _ turn: ReadTurn, isLong: Bool = false) {
-        let known = habit(turn).flatMap { costs[$0] }
-        var cost = turn.isFinishing ? Self.finishingRank : known ?? Self.unknownCost
-        if isLong { cost = known ?? longCosts[turn.name] ?? Self.unknownLongCost }
-        let entry = Entry(job: job, turn: turn, cost: cost, isLong: isLong || cost > Self.shortCostMax)
+    /// - Parameter isLong: True if the read was already preempted once. It is then queued as long, so that it is not
+    ///   preempted again.
+    mutating func add(_ job: Job, _ context: ReadTurn, isLong: Bool = false) {
+        let known = habit(context).flatMap { costs[$0] }
+        var cost = context.isFinishing ? Self.finishingRank : known ?? Self.unknownCost
+        if isLong { cost = known ?? longCosts[context.name] ?? Self.unknownLongCost }
+        let entry = Entry(job: job, turn: context, cost: cost, isLong: isLong || cost > Self.shortCostMax)
         if entry.isLong { long.entries.append(entry) } else { short.entries.append(entry) }
     }
 
-    /// The read to run next. A long one holds a place until `leaveLongPlace`.
+    /// Removes and returns the next read to run. A long read occupies a slot until `releaseLongSlot` is called.
     mutating func take() -> Entry? {
         guard longPlaces > 0, let next = long.take() else { return short.take() }
         longPlaces -= 1
         return next
     }
 
-    /// Gives a running read that turned out long a place, unless others wait for one.
+    /// Tries to acquire a slot for a running read that turned out to be long. Fails if no slot is free or other long
+    /// reads are waiting.
     mutating func takeLongPlace() -> Bool {
         guard longPlaces > 0, long.entries.isEmpty else { return false }
         longPlaces -= 1
@@ -80,18 +84,18 @@ struct FairQueue<Job> {
 
     mutating func leaveLongPlace() { longPlaces += 1 }
 
-    mutating func note(cost: Duration, of turn: ReadTurn) {
-        guard !turn.isFinishing, let habit = habit(turn) else { return }
-        // Most of them belong to connections that have ended; the others are learnt again with one read.
+    mutating func note(cost: Duration, of context: ReadTurn) {
+        guard !context.isFinishing, let key = habit(context) else { return }
+        // Most entries belong to closed connections, and each of the others is relearned by a single read.
         if costs.count >= Self.habitsMax { costs.removeAll(keepingCapacity: true) }
-        costs[habit] = cost
-        if cost > Self.unknownCost * 2 { longCosts[turn.name] = cost }
+        costs[key] = cost
+        if cost > Self.unknownCost * 2 { longCosts[context.name] = cost }
     }
 
-    mutating func remove(where isOver: (ReadTurn) -> Bool) -> [Job] {
+    mutating func remove(where shouldRemove: (ReadTurn) -> Bool) -> [Job] {
         var removed: [Job] = []
         func takes(_ entry: Entry) -> Bool {
-            guard isOver(entry.turn) else { return false }
+            guard shouldRemove(entry.turn) else { return false }
             removed.append(entry.job)
             return true
         }
@@ -100,5 +104,7 @@ struct FairQueue<Job> {
         return removed
     }
 
-    private func habit(_ turn: ReadTurn) -> Habit? { turn.client.map { Habit(client: $0.number, name: turn.name) } }
+    private func habit(_ context: ReadTurn) -> Habit? {
+        context.client.map { Habit(client: $0.number, name: context.name) }
+    }
 }

@@ -1,16 +1,17 @@
 import RaftCore
 
-/// A change of membership as somebody asks for it, before the cluster's state is looked at.
+/// A requested membership change that has not yet been validated against the cluster's state.
 public struct MembershipPlan: Hashable, Sendable {
+    /// A node to add to the cluster.
     public struct Addition: Hashable, Sendable {
-        /// nil: the next free one.
+        /// The new member's id. Nil assigns the next free id.
         public var id: UInt64?
-        /// host:port of its Raft listener.
+        /// The host:port of the new member's Raft listener.
         public var address: String
         public var priority: UInt8
-        /// Stays a learner until somebody promotes it.
+        /// Whether the new member remains a learner until an operator promotes it.
         public var isLearner: Bool
-        /// The voter that leaves when this one votes.
+        /// The id of the voter to remove when the new member becomes a voter.
         public var replaces: UInt64?
         public init(
             id: UInt64? = nil, address: String, priority: UInt8 = MembershipPlan.priorityDefault,
@@ -23,6 +24,7 @@ public struct MembershipPlan: Hashable, Sendable {
             self.replaces = replaces
         }
     }
+    /// A new election priority for an existing member.
     public struct Priority: Hashable, Sendable {
         public var id: UInt64
         public var priority: UInt8

@@ -1,27 +1,31 @@
-// Who belongs to the cluster, as one node knows it; what `GET /cluster/v1/members` prints.
+// One node's view of the cluster membership, as returned by `GET /cluster/v1/members`.
 
+/// The role of a cluster member, including the transitional roles during a membership change.
 public enum MemberRole: String, Sendable, CaseIterable {
     case voter
-    /// Receives everything and counts nowhere until somebody promotes it.
+    /// Receives the log, but does not count toward any quorum until it is promoted.
     case learner
-    /// A learner that becomes a voter by itself as soon as it has caught up.
+    /// A learner that is promoted to voter automatically once it has caught up.
     case joining
-    /// A voter that leaves with the change that is under way.
+    /// A voter that is being removed by the membership change in progress.
     case outgoing
 }
 
+/// A snapshot of the cluster membership as one node knows it.
 public struct MembershipView: Hashable, Sendable {
+    /// One cluster member, with its replication progress if the view comes from the leader.
     public struct Member: Hashable, Sendable {
         public var id: UInt64
-        /// host:port of its Raft listener; empty for a cluster of one that nobody can join.
+        /// The host:port of the member's Raft listener. Empty for a single-node cluster that cannot be joined.
         public var address: String
         public var role: MemberRole
         public var priority: UInt8
-        /// Names its data directory; 0: no leader has heard of it yet.
+        /// Identifies the member's data directory. Zero until a leader has heard from the member.
         public var incarnation: UInt64
-        /// The voter that leaves when this joining member becomes a voter.
+        /// The id of the voter to remove when this joining member becomes a voter.
         public var replaces: UInt64?
-        /// Leader only: last index known to be durable there, how far that is behind, and when it last answered.
+        /// The member's last durable index, its lag and the time since its last response. Only the leader sets these
+        /// three.
         public var matchIndex: UInt64?
         public var lagEntries: UInt64?
         public var lastContactMilliseconds: UInt64?
@@ -34,13 +38,13 @@ public struct MembershipView: Hashable, Sendable {
         }
     }
     public var clusterName: String
-    /// Tells the cluster from others of its name; zero while it has none.
+    /// Distinguishes this cluster from others with the same name. Zero until an identity is assigned.
     public var identity: UInt64
-    /// The node that answers.
+    /// The id of the node that produced this view.
     public var nodeID: UInt64
     public var term: UInt64
     public var leaderID: UInt64?
-    /// A change of voters is between its two steps.
+    /// Whether the cluster is in joint consensus, between the two steps of a voter change.
     public var isJoint: Bool
     public var nextFreeID: UInt64
     public var featureLevel: UInt16

@@ -1,24 +1,23 @@
-// The one way into the cluster: submit a command, pass a read barrier, read the local store.
-//
-// `MemoryCluster` is the real service, which joins log and store. Tests put a store without a log in its place.
+// The interface to the replicated store: submit a command, wait on a read barrier, or read the local store.
 
 import StateMachine
 
+/// How up to date a read must be.
 public enum Consistency: Hashable, Sendable {
     case linearizable
-    /// Linearizable, without asking a majority while the leader holds a lease.
+    /// Linearizable, but skips the quorum round trip while the leader holds a leader lease.
     case lease
-    /// What this node has. With a bound: only if it lacks nothing that is older than so many milliseconds.
+    /// Reads this node's current state. With a bound, the read fails if that state may be staler than the bound.
     case stale(ageMillisecondsMax: UInt64?)
 
     public var isStale: Bool { if case .stale = self { true } else { false } }
 }
 
-/// What a read was served at.
+/// The log position and staleness of the state that serves a read.
 public struct ReadStamp: Hashable, Sendable {
     public var appliedIndex: UInt64
-    /// The state lacks nothing that was acknowledged longer ago than this. nil: no majority has confirmed it since this
-    /// node started, so nobody can tell.
+    /// An upper bound on staleness: the state includes every write acknowledged longer ago than this. Nil if no
+    /// majority has confirmed the state since this node started.
     public var ageMilliseconds: UInt64?
     public init(appliedIndex: UInt64, ageMilliseconds: UInt64?) {
         self.appliedIndex = appliedIndex
@@ -26,12 +25,12 @@ public struct ReadStamp: Hashable, Sendable {
     }
 }
 
-/// How many stores have a write that was answered.
+/// How many federated stores have a committed write, compared with the number required.
 public struct QuorumStanding: Hashable, Sendable {
-    /// This one included.
+    /// The number of stores that have the write, including this one.
     public var got: Int
     public var needed: Int
-    /// Why there are too few; nil when there are enough.
+    /// Why the quorum was missed, or nil if it was met.
     public var missReason: String?
 
     public init(got: Int, needed: Int, missReason: String? = nil) {
@@ -41,10 +40,11 @@ public struct QuorumStanding: Hashable, Sendable {
     }
 }
 
+/// The outcome and log index of a command that was committed and applied.
 public struct Committed: Hashable, Sendable {
     public var outcome: Outcome
     public var index: UInt64
-    /// How many stores have it; nil when this cluster has no peers or does not wait for them.
+    /// The federation quorum status. Nil if this cluster has no peers or does not wait for them.
     public var quorum: QuorumStanding?
     public init(outcome: Outcome, index: UInt64) {
         self.outcome = outcome
@@ -52,30 +52,31 @@ public struct Committed: Hashable, Sendable {
     }
 }
 
+/// Why `MemoryService` could not serve a read or a write.
 public enum ServiceError: Error, Hashable, Sendable {
-    /// Nothing was written: there is no leader that can take it. 503 with Retry-After.
+    /// No leader can accept the request, and nothing was written. HTTP 503 with Retry-After.
     case unavailable(reason: String)
-    /// Nothing was written: too much is waiting already. 503 with Retry-After.
+    /// Too many requests are queued, and nothing was written. HTTP 503 with Retry-After.
     case overloaded(reason: String)
-    /// The write was handed to the log but its end was not seen in time. It may or may not take effect. 503.
+    /// The write was proposed, but its result was not seen before the timeout. It may still take effect. HTTP 503.
     case outcomeUnknown(reason: String)
-    /// The command is larger than one log entry may be. 413.
+    /// The command exceeds the maximum size of a log entry. HTTP 413.
     case tooLarge(bytes: Int, bytesMax: Int)
-    /// Nothing was written: a field is beyond what the log takes, and no route of its own said so first. 400.
+    /// A field exceeds a command limit that the route did not check earlier, and nothing was written. HTTP 400.
     case invalid(reason: String)
-    /// Asked for something this build does not have. 501.
+    /// The request needs a feature that this build does not implement. HTTP 501.
     case notBuilt(String)
-    /// A stale read asked for less age than this node can vouch for. 503.
+    /// This node cannot guarantee the staleness bound that the read requested. HTTP 503.
     case tooStale(ageMilliseconds: UInt64?, ageMillisecondsMax: UInt64)
-    /// The local database failed to answer a read. 500.
+    /// A read of the local database failed. HTTP 500.
     case storage(String)
 }
 
-/// One node as its peers and operators see it; what `GET /cluster/v1/status` prints.
+/// The status of one node, as returned by `GET /cluster/v1/status`.
 public struct NodeStatus: Sendable {
     public var nodeID: UInt64
     public var clusterID: String
-    /// Distinguishes clusters of the same name; zero while this node knows none.
+    /// Distinguishes clusters with the same name. Zero until this node learns the identity.
     public var clusterIdentity: UInt64 = 0
     public var role: String
     public var term: UInt64
@@ -84,24 +85,25 @@ public struct NodeStatus: Sendable {
     public var appliedIndex: UInt64
     public var lastIndex: UInt64
     public var firstIndex: UInt64
-    /// Lower-case hex.
+    /// The state digest, in lower-case hexadecimal.
     public var digest: String
     public var logBytes: UInt64
     public var uptimeMilliseconds: UInt64
-    /// What recall knows on this node: memories, and how many of them have a vector. nil: it computes none.
+    /// How many memories this node has indexed, and how many have a vector. Nil if the node computes no embeddings.
     public var vectors: VectorReport?
     public var models = ModelStanding()
-    /// The same of the model that the cluster is changing to, if this node has loaded it.
+    /// The vector counts for the model that the cluster is switching to, if this node has loaded that model.
     public var nextVectors: VectorReport?
-    /// This node's clock beside what the nodes agree on.
+    /// This node's clock compared with the agreed cluster time.
     public var clock = Clock()
 
+    /// How a node's clock relates to the agreed cluster time.
     public struct Clock: Hashable, Sendable {
-        /// How far it is ahead of the cluster's time; 0 while nothing was agreed on.
+        /// How far this node's clock is ahead of the cluster time. Zero until a time has been agreed.
         public var errorMilliseconds: Int64 = 0
-        /// nil: not since this node started.
+        /// The time since the last clock agreement. Nil if there has been none since this node started.
         public var agreedSecondsAgo: UInt64?
-        /// The last time all were asked, no majority agreed: what is destroyed by time waits.
+        /// Whether the last clock comparison found no majority. Time-based deletion is paused while this is true.
         public var isDisputed = false
         public init(errorMilliseconds: Int64 = 0, agreedSecondsAgo: UInt64? = nil, isDisputed: Bool = false) {
             self.errorMilliseconds = errorMilliseconds
@@ -109,13 +111,14 @@ public struct NodeStatus: Sendable {
             self.isDisputed = isDisputed
         }
     }
-    /// nil for a service without a data directory.
+    /// Disk usage. Nil for a service without a data directory.
     public var storage: StorageReport?
     public var transport: TransportReport?
     public var leaders = LeaderReport()
-    /// This node's place in the cluster: a role of a member, `removed`, or `unknown` while it waits to be told.
+    /// This node's membership state: a `MemberRole` name, `removed`, or `unknown` until it has received a
+    /// configuration.
     public var membership: String
-    /// Everybody, this node included.
+    /// All cluster members, including this node.
     public var members: [MembershipView.Member]
     public init(
         nodeID: UInt64, clusterID: String, role: String, term: UInt64, leaderID: UInt64?, commitIndex: UInt64,
@@ -139,51 +142,60 @@ public struct NodeStatus: Sendable {
     }
 }
 
+/// The replicated store as operations see it.
+///
+/// `ReplicatedMemoryService` implements it on top of the Raft log and the local store. Tests substitute a store without
+/// a log.
 public protocol MemoryService: Sendable {
-    /// Proposes, waits until this node has applied it, and returns its outcome. Returns within `timeoutMilliseconds`.
+    /// Proposes a command, waits until this node has applied it, and returns its outcome. Returns within
+    /// `timeoutMilliseconds`.
     func submit(_ envelope: CommandEnvelope, timeoutMilliseconds: Int) async throws(ServiceError) -> Committed
-    /// Commands up to this level can be submitted: every member's build knows them.
+    /// Returns the highest feature level that every member supports. Commands up to this level can be submitted.
     func featureLevel() -> UInt16
-    /// The keys as this node knows them, at least as new as any row that was read before.
+    /// Returns this node's view of the API keys, which is at least as recent as any row read earlier.
     func keyRing() -> KeyRing
-    /// What this node's state was after each of the last entries.
+    /// Returns this node's state digest after each of the most recently applied entries.
     func recentDigests() -> [RecentDigests.Entry]
-    /// Proposes recall bookkeeping without waiting; dropped when there is no leader or too much is queued.
+    /// Queues an access count update for recalled memories and returns at once. The update is dropped if there is no
+    /// leader or the queue is full.
     func enqueueTouch(ids: [String], by recaller: Recaller)
-    /// Waits until a local read is as fresh as `consistency` asks.
+    /// Waits until a local read would satisfy `consistency`.
     func readBarrier(_ consistency: Consistency, timeoutMilliseconds: Int) async throws(ServiceError) -> ReadStamp
-    /// Runs `body` on a read-only snapshot of the local store, off the event loops. It may be begun twice, so it must
-    /// change nothing.
+    /// Runs `body` on a read-only snapshot of the local store, off the event loops. `body` may be restarted, so it must
+    /// have no side effects.
     func read<Result: Sendable>(
         _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
     ) async throws(ServiceError) -> Result
-    /// The same in a client's turn.
-    /// - Parameter pinned: the state that an earlier read has kept; nil for the newest one.
+    /// Runs `body` on a read-only snapshot, scheduled fairly among clients according to `context`.
+    /// - Parameter pinned: A snapshot pinned by an earlier read, or nil to read the latest state.
     func read<Result: Sendable>(
-        _ turn: ReadTurn, in pinned: PinnedRead?, _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
+        _ context: ReadTurn, in pinned: PinnedRead?,
+        _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
     ) async throws(ServiceError) -> Result
-    /// Runs `body` where the caller is, when that needs no waiting: for lookups that cost less than a change of thread.
-    /// nil: not possible right now; use `read`.
+    /// Runs `body` on the calling thread if that requires no waiting. Intended for lookups that cost less than a thread
+    /// switch.
+    /// - Returns: Nil if the store is busy. Use `read` in that case.
     func readIfIdle<Result: Sendable>(
         _ body: @Sendable (StoreReader) throws(StoreError) -> Result
     ) throws(ServiceError) -> Result?
-    /// As `readIfIdle`, for `StoreReader.similarTitles` alone. Any other lookup may miss the newest writes here.
+    /// Like `readIfIdle`, but only for `StoreReader.similarTitles`. Any other lookup may miss the latest writes.
     func readHintIfIdle<Result: Sendable>(
         _ body: @Sendable (StoreReader) throws(StoreError) -> Result
     ) throws(ServiceError) -> Result?
     func status() async -> NodeStatus
-    /// Counters and gauges as Prometheus text, without the `ai_memory_` families that the API adds.
+    /// Returns counters and gauges in Prometheus text format, excluding the `ai_memory_` families that the API adds.
     func metricsText() async -> String
 }
 
-/// What a service without a way of its own does.
+/// Default implementations and helpers.
 extension MemoryService {
-    /// Whether the commands of feature level 2 can be submitted. A new cluster stays below that level until each of
-    /// its members has been heard once.
+    /// Returns whether commands of feature level 2 can be submitted. A new cluster stays below that level until every
+    /// member has been heard from once.
     public func hasBaseline() -> Bool { featureLevel() >= FeatureLevel.baseline }
 
     public func read<Result: Sendable>(
-        _ turn: ReadTurn, in pinned: PinnedRead?, _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
+        _ context: ReadTurn, in pinned: PinnedRead?,
+        _ body: @escaping @Sendable (StoreReader) throws(StoreError) -> Result
     ) async throws(ServiceError) -> Result {
         guard let pinned else { return try await read(body) }
         do throws(StoreError) { return try pinned.read(body) } catch { throw .storage("\(error)") }

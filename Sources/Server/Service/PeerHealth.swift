@@ -1,13 +1,14 @@
 import Synchronization
 
-/// How each peer answers, for people: status, metrics and the log.
+/// Push and pull statistics for each federation peer, shown in the status, metrics and log.
 ///
-/// The counts begin when this node starts. They are only reported, and no decision may rest on them.
+/// The counts start at zero when this node starts. They are for reporting only, and no decision may depend on them.
 public final class PeerHealth: Sendable {
+    /// The counters of one peer.
     public struct Record: Hashable, Sendable {
         public var pushes: UInt64 = 0
         public var failures: UInt64 = 0
-        /// Since the last success; 0: it answers.
+        /// The number of failed pushes since the last successful one. Zero means that the peer is healthy.
         public var failuresInARow: UInt64 = 0
         public var lastProblem: String?
         public var pulledRows: UInt64 = 0
@@ -19,6 +20,7 @@ public final class PeerHealth: Sendable {
 
     public var all: [String: Record] { records.withLock { $0 } }
 
+    /// Records a successful push to the peer.
     public func succeeded(_ address: String) {
         records.withLock { records in
             records[address, default: Record()].pushes += 1
@@ -27,7 +29,8 @@ public final class PeerHealth: Sendable {
         }
     }
 
-    /// - Returns: whether it is worth a line in the log: the first of a row, and then ever more rarely.
+    /// Records a failed push to the peer.
+    /// - Returns: Whether to log the failure. This is true for consecutive failure number 1, 2, 4, 8 and so on.
     public func failed(_ address: String, reason: String) -> Bool {
         records.withLock { records in
             var record = records[address] ?? Record()

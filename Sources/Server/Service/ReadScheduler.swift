@@ -1,15 +1,16 @@
 import Foundation
 import StateMachine
 
-/// The threads that read the store, shared so that nobody waits for somebody else's request.
+/// The thread pool for store reads, scheduled so that one client's expensive read does not block other clients.
 ///
-/// What a read costs is known only afterwards. One that runs longer than expected, while the places for long reads are
-/// taken and short reads wait, is broken off and begun again later. Reads change nothing, so only time is lost.
+/// The cost of a read is not known in advance. A read that runs longer than expected is preempted and restarted later
+/// if no slot for long reads is available and short reads are waiting. Reads have no side effects, so a restart only
+/// costs time.
 public final class ReadScheduler: @unchecked Sendable {
     // Sendable: every stored `var` is read and written only while `condition` is locked.
 
     private struct Job {
-        /// Returns false when the read was broken off, and nobody has been answered.
+        /// Runs the read. Returns false if it was interrupted, in which case the caller has not been resumed.
         var attempt: (ReadInterruption) -> Bool
         var refuse: (ServiceError) -> Void
     }
@@ -17,10 +18,10 @@ public final class ReadScheduler: @unchecked Sendable {
 
     private static let threads = 3
     private static let sweepInterval = Duration.milliseconds(100)
-    /// A read that waits for the disk uses no processor, and is long all the same.
+    /// The wall-clock limit of a short read. A read that waits for the disk uses no CPU time, but is still long.
     private static let shortTimeMax = Duration.milliseconds(40)
     private static let stopping = ServiceError.unavailable(reason: "this node is stopping")
-    private static let abandoned = ServiceError.unavailable(reason: "the client has left")
+    private static let abandoned = ServiceError.unavailable(reason: "the client has disconnected")
 
     private let condition = NSCondition()
     private let running = DispatchGroup()
@@ -28,7 +29,7 @@ public final class ReadScheduler: @unchecked Sendable {
     private var nextSweep = ContinuousClock.now
     private var isStopping = false
 
-    /// Starts the threads, which live until `stop`.
+    /// Starts the threads, which run until `stop` is called.
     public init() {
         for _ in 0..<Self.threads {
             running.enter()
@@ -42,12 +43,12 @@ public final class ReadScheduler: @unchecked Sendable {
 
     private static func prepareThread() {
         Thread.current.name = "mneme-read"
-        // On Linux this lowers the priority of this thread alone, so that consensus and the event loop get a core
-        // first. Where it is refused, they only wait a little longer.
+        // On Linux this lowers the priority of this thread only, so that Raft and the event loop get a core first. A
+        // failure is harmless: they just wait slightly longer.
         _ = nice(5)
     }
 
-    /// Refuses the reads that wait, breaks off those that run, and returns when the threads have ended.
+    /// Rejects queued reads, interrupts running reads, and returns once all threads have exited.
     public func stop() async {
         condition.withLock {
             isStopping = true
@@ -57,26 +58,27 @@ public final class ReadScheduler: @unchecked Sendable {
         await withCheckedContinuation { done in running.notify(queue: .global()) { done.resume() } }
     }
 
-    /// Runs `read` on one of the threads, and a second time if it had to give way.
-    /// - Throws: `ServiceError` when it was refused, or what `read` throws.
+    /// Runs `read` on a pool thread, and runs it again if it was preempted.
+    /// - Throws: `ServiceError` if the read was rejected, or the error that `read` throws.
     public func run<Value: Sendable>(
-        _ turn: ReadTurn, _ read: @escaping @Sendable (ReadInterruption) throws -> Value
+        _ context: ReadTurn, _ read: @escaping @Sendable (ReadInterruption) throws -> Value
     ) async throws -> Value {
         try await withCheckedThrowingContinuation { continuation in
             let job = Job(
                 attempt: { interruption in
                     let result = Result { try read(interruption) }
-                    // What SQLite makes of a query that was broken off says nothing about the store.
+                    // Discard the result of an interrupted query, because SQLite's error then does not indicate a fault
+                    // in the store.
                     if !interruption.hasFired { continuation.resume(with: result) }
                     return !interruption.hasFired
                 }, refuse: { continuation.resume(throwing: $0) })
-            add(job, turn, isLong: false)
+            add(job, context, isLong: false)
         }
     }
 
-    private func add(_ job: Job, _ turn: ReadTurn, isLong: Bool) {
+    private func add(_ job: Job, _ context: ReadTurn, isLong: Bool) {
         condition.withLock {
-            if isStopping { job.refuse(Self.stopping) } else { queue.add(job, turn, isLong: isLong) }
+            if isStopping { job.refuse(Self.stopping) } else { queue.add(job, context, isLong: isLong) }
         }
         condition.signal()
     }
@@ -86,7 +88,7 @@ public final class ReadScheduler: @unchecked Sendable {
             while !isStopping {
                 sweep(now: .now)
                 if let entry = queue.take() {
-                    // A place for a long read may have come free, which wakes nobody by itself.
+                    // A slot for long reads may have been released, and releasing one does not wake any thread.
                     if queue.count > 0 { condition.signal() }
                     return entry
                 }
@@ -96,7 +98,8 @@ public final class ReadScheduler: @unchecked Sendable {
         }
     }
 
-    /// Reads wait only while others run, and those call this again and again, so no timer is needed.
+    /// Rejects queued reads whose client has disconnected or whose deadline has passed. No timer is needed: reads are
+    /// queued only while others run, and running reads call this repeatedly.
     private func sweep(now: ContinuousClock.Instant) {
         guard now >= nextSweep else { return }
         nextSweep = now + Self.sweepInterval
@@ -112,11 +115,11 @@ public final class ReadScheduler: @unchecked Sendable {
         let client = entry.turn.client
         let slice = entry.slice
         var isLong = entry.isLong
-        var nextLook = start + Queue.unknownCost
+        var nextCheck = start + Queue.unknownCost
         let interruption = ReadInterruption { [self] in
             let now = ContinuousClock.now
-            guard now >= nextLook else { return false }
-            nextLook = now + .microseconds(500)
+            guard now >= nextCheck else { return false }
+            nextCheck = now + .microseconds(500)
             if client?.hasLeft == true { return true }
             let isOverdue =
                 !isLong && (now - start > Self.shortTimeMax || Self.processorTime() - processorStart > slice)
@@ -140,7 +143,8 @@ public final class ReadScheduler: @unchecked Sendable {
         }
     }
 
-    /// A read that was only kept from the processor by other threads must not count as costly.
+    /// Returns the CPU time of the calling thread. Unlike wall-clock time, it does not make a read look expensive when
+    /// other threads held the CPU.
     private static func processorTime() -> Duration {
         var time = timespec()
         clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)

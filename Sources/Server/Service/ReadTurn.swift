@@ -1,21 +1,23 @@
-// For whom a read of the store is made, which decides when it runs and when it is given up.
+// The client, name and deadline of a store read, which determine when it runs and when it is cancelled.
 
-/// One client of this node, as a surface knows it: a connection, say.
+/// A client that is waiting for a response from this node, such as an HTTP connection.
 public protocol WaitingClient: AnyObject, Sendable {
-    /// No two clients have the same number.
+    /// An id that is unique among this node's clients.
     var number: UInt64 { get }
-    /// Nobody waits for an answer any more. Any thread may ask.
+    /// Whether the client has disconnected. Safe to read from any thread.
     var hasLeft: Bool { get }
 }
 
+/// The information that `ReadScheduler` needs to schedule one read.
 public struct ReadTurn: Sendable {
-    /// nil for the node's own work.
+    /// The requesting client, or nil for the node's internal work.
     public var client: (any WaitingClient)?
-    /// A client's next read of this name is expected to cost what its last one did.
+    /// The kind of read. A client's next read with this name is expected to cost as much as its last one.
     public var name: String
-    /// A read that has not begun by then is refused; with nil it waits as long as it takes.
+    /// The read is rejected if it has not started by this time. Nil waits indefinitely.
     public var deadline: ContinuousClock.Instant?
-    /// The work turns rows in memory into an answer. It frees that memory, so it goes before all but tiny reads.
+    /// Whether the job encodes already loaded rows into a response. That frees their memory, so it runs before all but
+    /// tiny reads.
     public var isFinishing = false
 
     public init(client: (any WaitingClient)? = nil, name: String = "", deadline: ContinuousClock.Instant? = nil) {

@@ -1,8 +1,9 @@
 import StateMachine
 
-/// The caller of a recall, by whose rights apply decides whether the recall promotes. Empty below feature level 8.
+/// The caller of a recall. Apply uses its permissions to decide whether the recall may promote a memory. Empty below
+/// feature level 8.
 public struct Recaller: Hashable, Sendable {
-    /// Steps of v0.6.3: what a recall sets the expiry of a short and of a mid memory to.
+    /// How far ahead a recall sets the expiry of a short-tier and a mid-tier memory. The values are those of v0.6.3.
     private static let shortStepSeconds: Int64 = 3_600
     private static let midStepSeconds: Int64 = 86_400
 
@@ -14,7 +15,7 @@ public struct Recaller: Hashable, Sendable {
         self.credential = credential
     }
 
-    /// The command that counts an access of each memory in this caller's name.
+    /// Builds the command that records one access to each memory on behalf of this caller.
     public func touch(_ ids: [String], atNanoseconds now: Int64) -> CommandEnvelope {
         let command = TouchCommand(
             ids: ids, at: Timestamp.text(nanoseconds: now), atNanoseconds: now,

@@ -1,25 +1,26 @@
-/// What a node keeps on its disk, beside what its budget allows.
+/// A node's disk usage compared with its storage budget.
 public struct StorageReport: Hashable, Sendable {
+    /// A category of files that has its own share of the budget.
     public enum Part: String, CaseIterable, Sendable {
         case database, log, snapshots, spares, vectors
         case writeAhead = "write_ahead"
     }
 
-    /// The budget is made of shares of this: what the node held at its start, plus what was free.
+    /// The capacity that the budget is divided from: the node's disk usage at startup plus the free space at that time.
     public var roomBytes: UInt64 = 0
-    /// nil: the file system does not tell.
+    /// The free disk space, or nil if the file system does not report it.
     public var freeBytes: UInt64?
-    /// With less free than this, new writes are refused.
+    /// The minimum free space. Below it, new writes are rejected.
     public var wantedBytes: UInt64 = 0
     public var isLow = false
     public var bytes: [Part: UInt64] = [:]
     public var budgetBytes: [Part: UInt64] = [:]
-    /// What the node cannot do at present, in words for operators.
+    /// Operator messages that describe current storage problems.
     public var problems: [String] = []
 
     public init() {}
 
-    /// The share of the room, to a tenth of a percent.
+    /// Returns `bytes` as a percentage of the capacity, rounded to one decimal place.
     public func percent(_ bytes: UInt64) -> Double {
         (Double(bytes) / Double(max(1, roomBytes)) * 1_000).rounded() / 10
     }

@@ -1,14 +1,16 @@
-/// How a node's connections are protected, for its status.
+/// The TLS status of a node's connections.
 public struct TransportReport: Hashable, Sendable {
+    /// Whether a listener accepts or requires TLS.
     public enum Demand: String, Sendable { case off, optional, required }
 
+    /// A certificate that this node presents.
     public struct Certificate: Hashable, Sendable {
-        /// To whom it is shown: `nodes`, `clients` or `federation`.
+        /// The connections on which the certificate is presented: `nodes`, `clients` or `federation`.
         public var use: String
         public var fingerprint: [UInt8]
-        /// When it, or a certificate that leads to its authority, expires.
+        /// The earliest expiry time in the certificate's chain.
         public var expiresAt: String
-        /// Whole days; negative once it has expired.
+        /// Whole days until `expiresAt`. Negative after expiry.
         public var daysLeft: Int64
 
         public init(use: String, fingerprint: [UInt8], expiresAt: String, daysLeft: Int64) {
@@ -22,9 +24,9 @@ public struct TransportReport: Hashable, Sendable {
     public var nodes = Demand.off
     public var clients = Demand.off
     public var certificates: [Certificate] = []
-    /// Peers with which a connection without TLS is open.
+    /// The ids of nodes with which an unencrypted connection is open.
     public var plainNodes: [UInt64] = []
-    /// The addresses that recently sent a request without TLS, and how many seconds ago.
+    /// Maps each address that recently sent an unencrypted request to the seconds since that request.
     public var plainClients: [String: Int64] = [:]
     public var problems: [String] = []
 

@@ -3,7 +3,7 @@ import HTTPServer
 import JSON
 import Operations
 
-/// Who did what, and the public keys by which agents prove what they wrote.
+/// The routes for the audit log and for signers, the public keys with which agents sign their writes.
 enum AuditRoutes {
     static let all = [
         Route("GET", "/api/v2/audit", .audit, audit, terms: .consistency),
@@ -15,15 +15,19 @@ enum AuditRoutes {
 
     private static func audit(_ call: RouteCall) async throws -> APIResponse {
         _ = try call.understood(query: ["agent_id", "key", "id", "namespace", "since", "until", "before", "limit"])
-        var asked = AuditQuery()
+        var auditQuery = AuditQuery()
         var query = call.query
-        (asked.agentID, asked.key) = try (query.text("agent_id"), query.text("key"))
-        (asked.id, asked.namespace) = try (query.text("id"), query.text("namespace"))
-        if let since = try query.time("since") { asked.sinceNanoseconds = Timestamp.parse(since) ?? .min }
-        if let until = try query.time("until", isEnd: true) { asked.untilNanoseconds = Timestamp.parse(until) ?? .max }
-        if let before = try query.unsigned("before") { asked.before = Int64(before) }
-        asked.limit = try query.unsigned("limit") ?? asked.limit
-        let page = try await call.operations.audit(asked, call.caller)
+        auditQuery.agentID = try query.text("agent_id")
+        auditQuery.key = try query.text("key")
+        auditQuery.id = try query.text("id")
+        auditQuery.namespace = try query.text("namespace")
+        if let since = try query.time("since") { auditQuery.sinceNanoseconds = Timestamp.parse(since) ?? .min }
+        if let until = try query.time("until", isEnd: true) {
+            auditQuery.untilNanoseconds = Timestamp.parse(until) ?? .max
+        }
+        if let before = try query.unsigned("before") { auditQuery.before = Int64(before) }
+        auditQuery.limit = try query.unsigned("limit") ?? auditQuery.limit
+        let page = try await call.operations.audit(auditQuery, call.caller)
         let fields: JSONValue = [
             "count": .count(page.value.rows.count), "forgotten_through_index": .number(page.value.forgottenIndex),
             "next": .nullable(page.value.next.map { String($0) }),

@@ -2,7 +2,7 @@ import BackupFormat
 import HTTPServer
 import Operations
 
-/// The route that answers with a backup, byte for byte the file that `mneme backup` saves.
+/// The backup download route. Its response is byte for byte the file that `mneme backup` saves.
 enum BackupRoutes {
     static let all = [Route("GET", "/cluster/v1/backup", .admin, backup)]
 
@@ -17,9 +17,9 @@ enum BackupRoutes {
         response.stream = { body in
             var offset = 0
             while offset < copy.manifest.stateBytes {
-                let piece = try await call.operations.piece(of: copy, atBytes: offset, call.caller)
-                try await body.write(piece)
-                offset += piece.count
+                let chunk = try await call.operations.piece(of: copy, atBytes: offset, call.caller)
+                try await body.write(chunk)
+                offset += chunk.count
             }
             try await body.write(frame.tail)
         }

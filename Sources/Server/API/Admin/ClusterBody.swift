@@ -1,23 +1,23 @@
 import APICodec
 import HTTPServer
-/// A body of `/cluster/v1`, read field by field.
-///
-/// A field outside its limits gets a 400 that gives its name, what it may be and what it is. Unknown fields are
-/// refused, because a change of membership with a misspelt word must not be taken for a smaller one.
 import JSON
 import Operations
 
+/// Typed access to the body of a membership request under `/cluster/v1`.
+///
+/// An invalid field gets a 400 that states its name, the allowed values and the actual value. Unknown fields are
+/// rejected, so that a typo cannot silently drop part of a membership change.
 struct ClusterBody {
     static let waitMillisecondsMax: UInt64 = 600_000
-    /// Ids stay below it, so that there is always a next one.
+    /// The largest node id. It leaves enough headroom that a next id always exists.
     static let idMax: UInt64 = 1 << 62
 
     private let object: JSONObject
-    /// Where the object is, for messages: empty at the root, `add[0].` inside it.
+    /// The object's JSON path for error messages: empty at the root, or for example `add[0].` when nested.
     private let place: String
     private var known: Set<String> = []
 
-    /// - Parameter isRequired: false takes a request without a body for an empty object.
+    /// - Parameter isRequired: If false, a missing body is treated as an empty object.
     init(_ request: APIRequest, isRequired: Bool) throws(APIFailure) {
         let bytesMax = APIRequest.bodyBytesMax
         place = ""
@@ -43,15 +43,16 @@ struct ClusterBody {
         self.place = place
     }
 
-    /// - Throws: 400 naming the first field that was not asked for.
+    /// Checks that the body has no fields other than those read so far.
+    /// - Throws: A 400 failure that names the first unknown field.
     func finish() throws(APIFailure) {
         for member in object.members where !known.contains(member.key) {
             let fields = known.sorted().joined(separator: ", ")
-            throw .bad("\(place)\(Validation.shortened(member.key)): unknown field; known here: \(fields)")
+            throw .bad("\(place)\(Validation.shortened(member.key)): unknown field; valid fields: \(fields)")
         }
     }
 
-    // MARK: fields
+    // MARK: Fields
 
     mutating func id(_ key: String) throws(APIFailure) -> UInt64? {
         guard let value = present(key) else { return nil }
@@ -76,7 +77,7 @@ struct ClusterBody {
         return bodies
     }
 
-    /// host:port, as every node of the cluster will dial it.
+    /// Reads a required host:port address, which the other nodes will connect to.
     mutating func address(_ key: String) throws(APIFailure) -> String {
         guard let value = present(key) else { throw .bad("\(place)\(key): is missing; it must be host:port") }
         guard case .string(let text) = value else {
@@ -95,17 +96,17 @@ struct ClusterBody {
         return try Self.priority(value, "\(place)\(key)")
     }
 
-    /// An object from ids to priorities.
+    /// Reads an object that maps node ids to priorities.
     mutating func priorities(_ key: String) throws(APIFailure) -> [MembershipPlan.Priority] {
         guard let value = present(key) else { return [] }
         guard case .object(let object) = value else {
-            throw .bad("\(place)\(key): must be an object from node ids to priorities (got \(value.kindName))")
+            throw .bad("\(place)\(key): must be an object that maps node ids to priorities (got \(value.kindName))")
         }
         var result: [MembershipPlan.Priority] = []
         for member in object.members {
             let path = "\(place)\(key).\(Validation.shortened(member.key))"
             guard let id = UInt64(member.key), (1...Self.idMax).contains(id) else {
-                throw .bad("\(path): the name must be a node id from 1 to \(Self.idMax)")
+                throw .bad("\(path): the key must be a node id from 1 to \(Self.idMax)")
             }
             result.append(MembershipPlan.Priority(id: id, priority: try Self.priority(member.value, path)))
         }
@@ -120,12 +121,15 @@ struct ClusterBody {
         return flag
     }
 
-    /// How long the caller wants to wait for the end.
+    /// Reads `wait_ms`, the time that the caller will wait for the change to finish.
     mutating func waitMilliseconds(default fallback: Int) throws(APIFailure) -> Int {
         guard let value = present("wait_ms") else { return fallback }
         guard let number = Self.unsigned(value), number <= Self.waitMillisecondsMax else {
             throw .bad(
-                "\(place)wait_ms: must be a whole number from 0 to \(Self.waitMillisecondsMax) (got \(Self.shown(value)))"
+                """
+                \(place)wait_ms: must be a whole number from 0 to \(Self.waitMillisecondsMax) (got \
+                \(Self.shown(value)))
+                """
             )
         }
         return Int(number)
@@ -139,9 +143,9 @@ struct ClusterBody {
         return id
     }
 
-    // MARK: pieces
+    // MARK: Helpers
 
-    /// Absent and null are the same.
+    /// Marks the key as known and returns its value, or nil if it is absent or null.
     private mutating func present(_ key: String) -> JSONValue? {
         known.insert(key)
         guard let value = object[key], !value.isNull else { return nil }

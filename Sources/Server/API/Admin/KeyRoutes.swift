@@ -3,7 +3,8 @@ import HTTPServer
 import JSON
 import Operations
 
-/// Keys, and whether they are required. A field that is not understood is refused: it might have narrowed the key.
+/// The routes that manage API keys and whether they are required. Unknown fields are rejected, because they may have
+/// been meant to restrict the key.
 enum KeyRoutes {
     static let all = [
         Route("GET", "/cluster/v1/keys", .admin, list),
@@ -68,13 +69,16 @@ enum KeyRoutes {
         guard value.objectValue?.count == 2, let names = value["may"]?.arrayValue,
             let pattern = value["in"]?.stringValue
         else {
-            throw APIFailure.bad(#"a grant is written {"may": ["write"], "in": "ops/**"}"#)
+            throw APIFailure.bad(#"a grant must have the form {"may": ["write"], "in": "ops/**"}"#)
         }
         var grant = Grant([], in: WrittenText.trimmed(pattern))
         for name in names {
             guard let role = Access.roles.first(where: { $0.key == name.stringValue }) else {
                 throw APIFailure.bad(
-                    "\(Validation.shortened(name.text)) is no role; there are \(Access.all.names.joined(separator: ", "))"
+                    """
+                    unknown role \(Validation.shortened(name.text)); valid roles: \
+                    \(Access.all.names.joined(separator: ", "))
+                    """
                 )
             }
             grant.roles.formUnion(role.value)
@@ -88,7 +92,9 @@ enum KeyRoutes {
         let kinds: [AccessKey.Proof] = [.secret, .certificate, .subject]
         for (name, kind) in zip(inputFields, kinds) {
             guard let text = try fields.optionalText(name) else { continue }
-            guard input.proof == nil else { throw APIFailure.bad("a key has one proof, and \(name) is a second") }
+            guard input.proof == nil else {
+                throw APIFailure.bad("a key has only one secret or certificate, so \(name) cannot also be given")
+            }
             guard !text.isEmpty,
                 let hash = kind == .subject ? AccessKey.hash(subject: text) : [UInt8](hexadecimal: text, count: 32)
             else {
@@ -141,9 +147,9 @@ extension DoorStanding {
             text.family("mneme_keys_" + name, kind, help)
             text.sample("mneme_keys_" + name, value)
         }
-        add("limited_total", .counter, limitedCount, "Requests beyond a limit of their key.")
+        add("limited_total", .counter, limitedCount, "Requests rejected for exceeding a limit of their key.")
         add("open_to_network", .gauge, isExposed ? 1 : 0, "1 while \(DoorOptions.warning).")
-        add("refused_total", .counter, refusalCount, "Requests that were refused for want of a valid key.")
-        add("required", .gauge, mode == .required ? 1 : 0, "1 when this node serves nobody without a key.")
+        add("refused_total", .counter, refusalCount, "Requests rejected because they had no valid key.")
+        add("required", .gauge, mode == .required ? 1 : 0, "1 when this node requires authentication.")
     }
 }

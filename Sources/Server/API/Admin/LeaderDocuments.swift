@@ -2,7 +2,7 @@ import APICodec
 import JSON
 import Operations
 
-/// The members `elections` and `leader_state` of a node's status.
+/// The JSON encoding of the `elections` and `leader_state` fields of the node status.
 extension LeaderReport.Election {
     var document: JSONValue {
         [

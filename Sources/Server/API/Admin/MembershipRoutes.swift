@@ -1,9 +1,10 @@
 import APICodec
-/// Who belongs to the cluster, and who leads it. A change is 200 when the cluster has finished it, and 202 before.
 import HTTPServer
 import JSON
 import Operations
 
+/// The routes for cluster membership and leadership. A change returns 200 if it has finished, and 202 if it is still in
+/// progress.
 enum MembershipRoutes {
     static let all = [
         Route("GET", "/cluster/v1/members", .monitor, members),
@@ -13,7 +14,7 @@ enum MembershipRoutes {
         Route("POST", "/cluster/v1/change", .admin, changeMany),
         Route("POST", "/cluster/v1/transfer", .admin, transfer),
     ]
-    /// How long a request waits unless it says otherwise.
+    /// The default `wait_ms` of a membership change.
     private static let changeWaitMilliseconds = 10_000
     private static let transferWaitMilliseconds = 5_000
 
@@ -69,17 +70,17 @@ enum MembershipRoutes {
         let wait = try body.waitMilliseconds(default: changeWaitMilliseconds)
         try body.finish()
         let outcome = try await call.operations.change(plan, waitMilliseconds: wait, call.caller)
-        var answer = JSONObject()
-        if plan.add.count == 1, let id = outcome.addedIDs.first { answer["id"] = .number(id) }
-        answer["ids"] = .array(outcome.addedIDs.map { .number($0) })
-        answer["index"] = .number(outcome.index)
-        answer["cluster"] = document(outcome.view)
-        answer["state"] = outcome.isFinished ? "done" : "under way"
+        var result = JSONObject()
+        if plan.add.count == 1, let id = outcome.addedIDs.first { result["id"] = .number(id) }
+        result["ids"] = .array(outcome.addedIDs.map { .number($0) })
+        result["index"] = .number(outcome.index)
+        result["cluster"] = document(outcome.view)
+        result["state"] = outcome.isFinished ? "done" : "under way"
         if !outcome.isFinished {
-            answer["pending"] = .string(outcome.pending)
-            answer["watch"] = "GET /cluster/v1/members"
+            result["pending"] = .string(outcome.pending)
+            result["watch"] = "GET /cluster/v1/members"
         }
-        return .json(outcome.isFinished ? 200 : 202, JSONValue.object(answer).encoded())
+        return .json(outcome.isFinished ? 200 : 202, JSONValue.object(result).encoded())
     }
 
     private static func addition(_ body: inout ClusterBody) throws(APIFailure) -> MembershipPlan.Addition {
@@ -99,7 +100,7 @@ enum MembershipRoutes {
         ]
     }
 
-    /// Zero stands for a number that is not known yet, and becomes null.
+    /// Encodes an identifier as 16 hexadecimal digits. Zero means not yet known, and is encoded as null.
     static func hexadecimal(_ number: UInt64) -> JSONValue {
         let digits = String(number, radix: 16)
         return number == 0 ? .null : .string(String(repeating: "0", count: 16 - digits.count) + digits)

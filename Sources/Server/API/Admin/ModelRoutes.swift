@@ -3,7 +3,7 @@ import HTTPServer
 import JSON
 import Operations
 
-/// The cluster's embedding model: the route that changes it, and what the status says of it.
+/// The route that changes the cluster's embedding model, and the `model` field of the node status.
 enum ModelRoutes {
     static let all = [Route("PUT", "/cluster/v1/model", .admin, use, terms: .idempotency)]
 
@@ -22,9 +22,10 @@ enum ModelRoutes {
 
     static func document(_ status: NodeStatus, _ call: RouteCall) -> JSONValue {
         let nodes = status.members.map { member -> JSONValue in
-            let told = status.models.nodes[member.id]
+            let reported = status.models.nodes[member.id]
             return [
-                "files": .strings(told?.files ?? []), "id": .number(member.id), "loaded": .strings(told?.loaded ?? []),
+                "files": .strings(reported?.files ?? []), "id": .number(member.id),
+                "loaded": .strings(reported?.loaded ?? []),
             ]
         }
         return [

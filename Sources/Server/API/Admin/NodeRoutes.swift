@@ -1,10 +1,10 @@
 import APICodec
-/// The routes under `/cluster/v1` that show this node, its digests, its peers and its webhooks.
 import HTTPServer
 import JSON
 import MCP
 import Operations
 
+/// The `/cluster/v1` routes for this node's status, metrics, digests, peers and webhooks.
 enum NodeRoutes {
     static let all = [
         Route("GET", "/cluster/v1/status", .monitor, status),
@@ -76,7 +76,7 @@ enum NodeRoutes {
     }
 
     private static func federationDocument(_ call: RouteCall) async -> JSONValue {
-        guard let facts = call.operations.peers else { return .null }
+        guard let federation = call.operations.peers else { return .null }
         let peers = await call.operations.peerViews(call.caller).map { view -> JSONValue in
             [
                 "acked_at": .nullable(view.peer.ackedAt),
@@ -87,7 +87,7 @@ enum NodeRoutes {
                 "owed_changes": .count(view.owed), "refused_changes": .integer(view.peer.parkedCount),
             ]
         }
-        return ["peers": .array(peers), "quorum_writes": .count(facts.quorumWrites)]
+        return ["peers": .array(peers), "quorum_writes": .count(federation.quorumWrites)]
     }
 
     // MARK: Metrics
@@ -118,15 +118,17 @@ enum NodeRoutes {
             }
         }
 
-        family("owed_changes", .gauge, "Changes that the peer has not been told.") { Int64($0.owed) }
-        family("lag_seconds", .gauge, "Since the peer last took something, while it is owed something.", \.lagSeconds)
-        family("refused_changes", .gauge, "Changes that the peer did not take, and is told again now and then.") {
+        family("owed_changes", .gauge, "Changes not yet pushed to the peer.") { Int64($0.owed) }
+        family(
+            "lag_seconds", .gauge, "Seconds since the peer last acknowledged a push, or 0 if it is up to date.",
+            \.lagSeconds)
+        family("refused_changes", .gauge, "Changes that the peer rejected. They are retried periodically.") {
             $0.peer.parkedCount
         }
         family("failures_total", .counter, "Pushes that failed since this node started.") { view in
             view.record.map { Int64(clamping: $0.failures) }
         }
-        family("pulled_rows_total", .counter, "Rows taken from the peer since this node started.") { view in
+        family("pulled_rows_total", .counter, "Rows pulled from the peer since this node started.") { view in
             view.record.map { Int64(clamping: $0.pulledRows) }
         }
     }
@@ -180,14 +182,16 @@ enum NodeRoutes {
     private static func resend(_ call: RouteCall) async throws -> APIResponse {
         let named = call.request.body.isEmpty ? nil : try call.body().optionalText("delivery")
         let delivery = named.flatMap { Int64($0) }
-        if named != nil, delivery == nil { throw APIFailure.bad("delivery is a number, as x-mneme-delivery has it") }
+        if named != nil, delivery == nil {
+            throw APIFailure.bad("delivery must be a number, as sent in the x-mneme-delivery header")
+        }
         let result = try await call.operations.resend(to: call.parameter, delivery: delivery, call.caller)
         return result.answer(200, ["id": .string(call.parameter), "resent": .count(result.value)])
     }
 
     private static func forgetPeer(_ call: RouteCall) async throws -> APIResponse {
         guard let address = try call.query.text("address"), !address.isEmpty else {
-            throw APIFailure.bad("address is required: that of the peer, as /cluster/v1/status shows it")
+            throw APIFailure.bad("address is required: use the peer's address as shown by /cluster/v1/status")
         }
         let result = try await call.operations.forgetPeer(address: address, call.caller)
         return result.answer(200, ["address": .string(address), "forgotten": true])

@@ -1,9 +1,9 @@
 import APICodec
-/// Registers: small values of any bytes, with compare-and-set by entity tags.
 import HTTPServer
 import JSON
 import Operations
 
+/// The routes for registers: small binary values with compare-and-set based on ETags.
 enum RegisterRoutes {
     static let all = [
         Route("GET", "/cluster/v1/registers/{key}", .read, show),
@@ -40,7 +40,8 @@ enum RegisterRoutes {
         return APIResponse(200, json: writer.bytes, at: result.stamp).tagged(version: version)
     }
 
-    /// `If-Match: "n"` asks for exactly that version, `If-None-Match: *` for absence.
+    /// Returns the expected version: n for `If-Match: "n"`, 0 (absent) for `If-None-Match: *`, or nil without a
+    /// condition.
     private static func registerCondition(_ headers: APIHeaders) throws(APIFailure) -> UInt64? {
         if let value = try headers.single("If-None-Match") {
             guard value == "*", headers["if-match"] == nil else {
@@ -51,7 +52,7 @@ enum RegisterRoutes {
         switch try VersionCondition.ifMatch(headers) {
         case .none: return nil
         case .exactly(let version): return version
-        case .exists: throw .bad("If-Match: * is not offered for registers; name a version")
+        case .exists: throw .bad("If-Match: * is not supported for registers; specify a version")
         }
     }
 }

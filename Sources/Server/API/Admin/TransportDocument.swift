@@ -2,7 +2,7 @@ import APICodec
 import JSON
 import Operations
 
-/// The member `tls` of a node's status.
+/// The JSON encoding of the `tls` field of the node status.
 extension TransportReport {
     var document: JSONValue {
         let shown = certificates.map { certificate -> JSONValue in

@@ -1,9 +1,9 @@
-/// The `ai_memory_` families that dashboards of v0.6.3 read.
+/// The `ai_memory_` metric families that v0.6.3 dashboards read.
 ///
-/// As in v0.6.3, a labelled family appears only once it has a sample. What Mneme does not measure is left out rather
-/// than given an invented value.
+/// As in v0.6.3, a labelled family appears only once it has a sample. Values that Mneme does not measure are never
+/// estimated: the family is omitted or stays at zero.
 enum CompatibleMetrics {
-    /// - Parameter memories: rows now; nil leaves the gauge out.
+    /// - Parameter memories: The current number of memories. Nil omits that gauge.
     static func write(memories: Int?, to text: inout PrometheusText) {
         zero("ai_memory_contradiction_detected_total", .counter, "Contradictions confirmed.", &text)
         zero("ai_memory_curator_cycles_total", .counter, "Curator cycles completed.", &text)

@@ -1,6 +1,6 @@
-/// How long something took, counted in the buckets that all histograms of a node share.
+/// A latency histogram with the bucket boundaries that all of a node's histograms share.
 public struct DurationHistogram: Sendable {
-    /// From a read in memory to the time after which a write is given up.
+    /// The upper bounds of the buckets, ranging from an in-memory read to the write timeout.
     static let boundsSeconds: [Double] = [
         0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10,
     ]
@@ -21,6 +21,7 @@ public struct DurationHistogram: Sendable {
 }
 
 extension PrometheusText {
+    /// Appends the `_bucket`, `_sum` and `_count` samples of a histogram.
     public mutating func samples(_ name: String, labels: [(String, String)], _ histogram: DurationHistogram) {
         var cumulative: UInt64 = 0
         for (bound, count) in zip(DurationHistogram.boundsSeconds, histogram.buckets) {

@@ -1,4 +1,4 @@
-/// The text exposition format of Prometheus, version 0.0.4.
+/// A writer for the Prometheus text exposition format, version 0.0.4.
 ///
 /// The syntax is specified at prometheus.io under "Text-based format".
 public struct PrometheusText: Sendable {
@@ -7,9 +7,10 @@ public struct PrometheusText: Sendable {
     public private(set) var bytes: [UInt8] = []
     public init() {}
 
+    /// The type of a metric family.
     public enum Kind: String, Sendable { case counter, gauge, histogram }
 
-    /// Starts a family; its samples follow.
+    /// Writes the HELP and TYPE lines of a metric family. Write its samples next.
     public mutating func family(_ name: String, _ kind: Kind, _ help: String) {
         bytes.append(contentsOf: "# HELP \(name) \(help)\n# TYPE \(name) \(kind.rawValue)\n".utf8)
     }
@@ -30,7 +31,7 @@ public struct PrometheusText: Sendable {
         bytes.append(contentsOf: " \(text)\n".utf8)
     }
 
-    /// Text that is already in the format, ending in a newline.
+    /// Appends text that is already in exposition format and ends with a newline.
     public mutating func append(_ text: String) { bytes.append(contentsOf: text.utf8) }
 
     private static func escaped(_ value: String) -> String {

@@ -1,11 +1,11 @@
 import Synchronization
 
-/// How often each route was asked, how it answered, and how long that took.
+/// Request counts, status classes and latencies for each route.
 ///
-/// There is one row per route, whatever clients send, so memory does not grow with traffic.
+/// There is exactly one row per route, so memory use does not depend on what clients send.
 final class RequestCounters: Sendable {
     private struct Row {
-        /// Answers by first digit of the status, 1xx at index 0.
+        /// Response counts by status class, with 1xx at index 0.
         var byClass: [UInt64] = Array(repeating: 0, count: 5)
         var durations = DurationHistogram()
     }
@@ -18,7 +18,7 @@ final class RequestCounters: Sendable {
     private let labels: [String]
     private let state: Mutex<State>
 
-    /// - Parameter labels: one per route, in the order of the indexes given to `count`.
+    /// - Parameter labels: One label per route, in the order of the indexes passed to `count`.
     init(labels: [String]) {
         self.labels = labels
         state = Mutex(State(rows: Array(repeating: Row(), count: labels.count)))
@@ -34,26 +34,30 @@ final class RequestCounters: Sendable {
     func countUnrouted() { state.withLock { $0.unrouted += 1 } }
     func countSimilarTitlesFailure() { state.withLock { $0.similarTitlesFailures += 1 } }
 
-    /// Routes never asked are left out.
+    /// Writes the metrics, omitting routes that have had no requests.
     func write(to text: inout PrometheusText) {
         let (rows, unrouted, failures) = state.withLock { ($0.rows, $0.unrouted, $0.similarTitlesFailures) }
         let duration = "mneme_http_request_seconds"
-        text.family(duration, .histogram, "Time from a parsed request to its answer.")
+        text.family(duration, .histogram, "Time from parsing a request to its response.")
         for (label, row) in zip(labels, rows) where row.durations.count > 0 {
             text.samples(duration, labels: [("route", label)], row.durations)
         }
-        text.family("mneme_http_requests_total", .counter, "Answers by route and class of status.")
+        text.family("mneme_http_requests_total", .counter, "Responses by route and status class.")
         for (label, row) in zip(labels, rows) where row.durations.count > 0 {
-            // A series that first appears with a 1 has no rate, so the first failure of a route would raise no alert.
+            // Always export the 5xx series. A series that first appears with the value 1 has no rate, so a route's
+            // first failure would not trigger an alert.
             for (index, count) in row.byClass.enumerated() where count > 0 || index == 4 {
                 text.sample(
                     "mneme_http_requests_total", labels: [("route", label), ("status", "\(index + 1)xx")], count)
             }
         }
         text.family(
-            "mneme_http_unrouted_total", .counter, "Requests for an unknown path or method, or refused at the door.")
+            "mneme_http_unrouted_total", .counter,
+            "Requests for an unknown path or method, or rejected by authentication or browser checks.")
         text.sample("mneme_http_unrouted_total", unrouted)
-        text.family("mneme_similar_titles_failures_total", .counter, "Contradiction hints lost to a failed lookup.")
+        text.family(
+            "mneme_similar_titles_failures_total", .counter,
+            "Failed lookups of similar titles, each of which omits a contradiction hint.")
         text.sample("mneme_similar_titles_failures_total", failures)
     }
 }

@@ -1,30 +1,37 @@
-// Who is let in, and as whom. A surface asks once for a request; reads and apply ask again for the state that they use.
+// Authentication: resolves the API key or client certificate of a request to a `Caller`.
+//
+// An interface calls `authenticate` once per request. Reads (`reauthenticate`) and apply check the key again against
+// the state that they use. Permissions are checked by `Caller.authorize`.
 
-/// What a node's own configuration says about callers.
+/// The authentication settings in this node's local configuration.
 public struct DoorOptions: Sendable {
-    /// The SHA-256 of the single key of v0.6.3. Whoever has that key may do everything, under any name.
+    /// The SHA-256 of the single shared API key of v0.6.3. That key grants every permission under any agent id.
     public var sharedKeyHash: [UInt8]?
-    /// Nobody is served without a key, whatever the cluster says.
+    /// Whether this node requires a key regardless of the cluster's key mode.
     public var requiresKeys = false
-    /// The IP addresses and certificate fingerprints of stores that may sync without a key.
+    /// The IP addresses and certificate fingerprints of federation peers that may sync without a key.
     public var peerAddresses = Set<String>()
     public var peerFingerprints = Set<[UInt8]>()
-    /// Other machines reach the port, and need no certificate for it.
+    /// Whether other machines can reach the HTTP port without a client certificate.
     public var isExposed = false
-    /// Whether an IP address is one of this machine's.
+    /// Returns whether an IP address belongs to this machine.
     public var isOwnAddress: @Sendable (String) -> Bool = { $0 == "::1" || $0.hasPrefix("127.") }
 
     public init() {}
 
     public static let warning = """
-        everybody who reaches the HTTP port may read and write. To close it, run on this node's machine \
-        'mneme keys create --agent NAME --may admin --gradually' and, once all clients have keys, 'mneme keys require'
+        anyone who can reach the HTTP port can read and write. To require authentication, run 'mneme keys create \
+        --agent NAME --may admin --gradually' on this node's machine and, once all clients have keys, 'mneme keys \
+        require'
         """
 }
 
-/// What a request brings to prove who sends it.
+/// The unverified API keys and client certificate that a request presents.
+///
+/// Not to be confused with `Credential`, the verified identity that is written to the log with a command.
 public struct Proofs: Sendable {
-    /// Keys that this product makes begin so, and are never taken for the noise of a client that needs none.
+    /// The prefix of every secret that Mneme generates. A secret with this prefix is never ignored as a placeholder
+    /// from a client that needs no key.
     public static let secretPrefix = "mneme_"
 
     public var secrets: [String] = []
@@ -33,7 +40,7 @@ public struct Proofs: Sendable {
 
     public init() {}
 
-    /// 256 bits from the system's generator cannot be guessed, so a fast hash is enough to store them.
+    /// Generates a secret from 256 random bits. It cannot be guessed, so a fast hash is sufficient for storing it.
     public static func freshSecret() -> String {
         secretPrefix + hexadecimal((0..<32).map { _ in UInt8.random(in: .min ... .max) })
     }
@@ -42,44 +49,54 @@ public struct Proofs: Sendable {
 }
 
 extension MemoryOperations {
-    /// Whether a caller without a key is refused, as far as this node knows.
+    /// Returns whether this node rejects callers without a key, according to its configuration and `ring`.
     func isClosed(_ ring: KeyRing) -> Bool {
         ring.mode == .required || options.door.requiresKeys || options.door.sharedKeyHash != nil
     }
 
-    /// Whether no proof could change what a caller may do, so that a surface need not call `admit`.
-    public func isOpen(to proofs: Proofs) -> Bool {
+    /// Returns whether `credentials` cannot affect the caller's permissions, in which case `authenticate` need not be
+    /// called.
+    public func isOpen(to credentials: Proofs) -> Bool {
         let ring = service.keyRing()
-        return ring.mode == .open && !isClosed(ring) && !proofs.hasOwnSecret
+        return ring.mode == .open && !isClosed(ring) && !credentials.hasOwnSecret
     }
 
+    /// Verifies a request's credentials, and returns the caller with its identity and permissions set.
+    ///
+    /// If a key is unknown but may have just been created, this node catches up with the leader and checks it again.
     /// - Parameters:
-    ///   - asking: the caller as it would be on an open node.
-    ///   - access: what the request is going to need.
-    public func admit(_ asking: Caller, by proofs: Proofs, for access: Access) async throws(OperationError) -> Caller {
+    ///   - unverified: The caller as it would be if authentication were not required.
+    ///   - credentials: The keys and the certificate that the request presented.
+    ///   - access: The permissions that the request will need.
+    /// - Throws: An authentication failure (HTTP 401), an agent id mismatch (403) or a rate limit error (429).
+    public func admit(
+        _ unverified: Caller, by credentials: Proofs, for access: Access
+    ) async throws(OperationError) -> Caller {
         var ring = service.keyRing()
-        if let known = try identified(asking, by: proofs, for: access, ring) { return known }
-        // The key may have been made a moment ago through another node.
+        if let known = try identified(unverified, by: credentials, for: access, ring) { return known }
+        // The key may have just been created through another node.
         let mayBeNew =
-            proofs.hasOwnSecret || (ring.mode == .required && (!proofs.secrets.isEmpty || proofs.fingerprint != nil))
+            credentials.hasOwnSecret
+            || (ring.mode == .required && (!credentials.secrets.isEmpty || credentials.fingerprint != nil))
         let isRefused = isClosed(ring) || (mayBeNew && ring.mode != .open)
-        if isRefused, mayBeNew || !proofs.secrets.isEmpty { try doorCounts.noteWrongKey(from: asking.address) }
-        if mayBeNew, !asking.consistency.isStale, isRefused || access != .monitor {
-            try await barrier(.linearizable, asking)
+        if isRefused, mayBeNew || !credentials.secrets.isEmpty { try doorCounts.noteWrongKey(from: unverified.address) }
+        if mayBeNew, !unverified.consistency.isStale, isRefused || access != .monitor {
+            try await barrier(.linearizable, unverified)
             ring = service.keyRing()
-            if let known = try identified(asking, by: proofs, for: access, ring) { return known }
+            if let known = try identified(unverified, by: credentials, for: access, ring) { return known }
         }
-        if isClosed(ring) || (proofs.hasOwnSecret && ring.mode != .open) { throw notAdmitted() }
-        if ring.mode == .optional { doorCounts.noteKeyless(asking, at: now().nanoseconds) }
-        return asking
+        if isClosed(ring) || (credentials.hasOwnSecret && ring.mode != .open) { throw notAdmitted() }
+        if ring.mode == .optional { doorCounts.noteKeyless(unverified, at: now().nanoseconds) }
+        return unverified
     }
 
+    /// Looks up the credentials in `ring`. Returns nil if none is known, and throws if they are revoked or expired.
     private func identified(
-        _ asking: Caller, by proofs: Proofs, for access: Access, _ ring: KeyRing
+        _ unverified: Caller, by credentials: Proofs, for access: Access, _ ring: KeyRing
     ) throws(OperationError) -> Caller? {
-        var caller = asking
+        var caller = unverified
         var found = [Permit]()
-        for secret in proofs.secrets {
+        for secret in credentials.secrets {
             let hash = SHA256Digest.of(Array(secret.utf8))
             if let shared = options.door.sharedKeyHash, SHA256Digest.areEqual(shared, hash) {
                 caller.identity = .shared
@@ -87,16 +104,17 @@ extension MemoryOperations {
             }
             if let permit = ring.permit(.secret, hash: hash) { found.append(permit) }
         }
-        // Who sends a key means to be its agent, and never falls back on the rights of the connection.
-        if found.isEmpty, !proofs.hasOwnSecret {
-            if access == .sync, isPeer(asking.address, proofs.fingerprint) {
+        // A request that sends a key acts as that key's agent. It never falls back to the connection's address or
+        // certificate.
+        if found.isEmpty, !credentials.hasOwnSecret {
+            if access == .sync, isPeer(unverified.address, credentials.fingerprint) {
                 caller.identity = .peer
                 caller.rights = .sync
                 return caller
             }
-            let byFingerprint = proofs.fingerprint.flatMap { ring.permit(.certificate, hash: $0) }
+            let byFingerprint = credentials.fingerprint.flatMap { ring.permit(.certificate, hash: $0) }
             if let permit = byFingerprint
-                ?? proofs.subject.flatMap({ ring.permit(.subject, hash: AccessKey.hash(subject: $0)) })
+                ?? credentials.subject.flatMap({ ring.permit(.subject, hash: AccessKey.hash(subject: $0)) })
             {
                 found = [permit]
             }
@@ -104,11 +122,12 @@ extension MemoryOperations {
         guard !found.isEmpty else { return nil }
         let now = now().nanoseconds
         guard let permit = found.first(where: { $0.key.isLive(at: now) }) else { throw notAdmitted() }
-        (caller.identity, caller.rights) = (.key(permit), asking.rights.intersection(permit.rights))
-        // In a sync the name says whose clock is asked for, and is nobody's signature.
+        caller.identity = .key(permit)
+        caller.rights = unverified.rights.intersection(permit.rights)
+        // In a sync request the name selects a sync clock. It is not a claim of authorship.
         if access != .sync {
-            // The command line and `mneme mcp` make up a name for each process, which a key replaces.
-            if let name = asking.name, name != permit.key.agentID, !name.contains(":pid-") {
+            // The CLI and `mneme mcp` generate a name for each process. The key's agent id replaces such a name.
+            if let name = unverified.name, name != permit.key.agentID, !name.contains(":pid-") {
                 try caller.claiming(name).checkClaim()
             }
             caller.name = permit.key.agentID
@@ -122,7 +141,7 @@ extension MemoryOperations {
         return address.map(options.door.peerAddresses.contains) ?? false
     }
 
-    /// Throws unless the newest state of this node still lets the caller in.
+    /// Checks the caller against this node's latest keys, and throws if it would no longer be authenticated.
     func readmit(_ caller: Caller) throws(OperationError) {
         switch caller.identity {
         case .keyless: if service.keyRing().mode == .required { throw notAdmitted() }
@@ -134,13 +153,15 @@ extension MemoryOperations {
         }
     }
 
-    /// For what apply cannot judge: this node catches up, and judges by itself.
+    /// Waits on a linearizable read barrier, then reauthenticates the caller. Used for requests that apply does not
+    /// check.
     func confirm(_ caller: Caller) async throws(OperationError) {
         try await barrier(.linearizable, caller)
         try readmit(caller)
     }
 
-    /// An open cluster writes its commands as it did before there were keys.
+    /// Returns whether the command must carry a `Credential`. A cluster without keys encodes client commands as
+    /// releases without key support did.
     func needsCredential(_ command: Command, _ caller: Caller) -> Bool {
         !caller.isKeyless || command.isProposedByNodes || service.keyRing().mode != .open
     }
@@ -166,6 +187,7 @@ extension MemoryOperations {
         }
     }
 
+    /// Counts a failed authentication and returns the error for it.
     func notAdmitted() -> OperationError {
         doorCounts.noteRefusal()
         return OperationError(.notAdmitted)
@@ -173,5 +195,6 @@ extension MemoryOperations {
 }
 
 extension AccessKey {
+    /// Returns the hash under which a key that is bound to a certificate subject is stored.
     public static func hash(subject: String) -> [UInt8] { SHA256Digest.of(Array("subject\n\(subject)".utf8)) }
 }

@@ -1,25 +1,28 @@
-// What this node has seen of callers without a valid key, since it started.
+// Statistics on callers without a valid key, collected since this node started.
 
 import Synchronization
 
+/// An address that has sent requests without a key.
 public struct KeylessCaller: Sendable {
     public var address: String
-    /// The name that it gave last.
+    /// The agent name that the caller last sent.
     public var name: String?
     public var requestCount = 0
     public var lastNanoseconds: Int64 = 0
 }
 
+/// This node's authentication mode and failure counts, for its status and metrics.
 public struct DoorStanding: Sendable {
     public var mode: KeyRing.Mode
-    /// Other machines are served without a key.
+    /// Whether other machines can use this node without a key.
     public var isExposed: Bool
-    /// Who would be refused if keys were required; the latest first.
+    /// The callers that would be rejected if keys were required, most recent first.
     public var keyless: [KeylessCaller]
     public var refusalCount: Int
     public var limitedCount: Int
 }
 
+/// Counts authentication failures, tracks keyless callers, and rate-limits invalid keys per address.
 final class DoorCounts: Sendable {
     static let wrongKeysPerSecond = 100
     private static let addressesMax = 4_096
@@ -34,15 +37,17 @@ final class DoorCounts: Sendable {
 
     func noteRefusal() { refusalCount.add(1, ordering: .relaxed) }
 
-    /// An unknown key costs a round to the leader, so they are limited. Valid keys from the same address never come here.
+    /// Records an unknown key, and throws if the address exceeds its rate limit. Each unknown key costs a round trip to
+    /// the leader. Valid keys from the same address are not affected.
     func noteWrongKey(from address: String?) throws(OperationError) {
-        let (address, now) = (address ?? "local", clock())
+        let address = address ?? "local"
+        let now = clock()
         let wait = wrongKeys.withLock { all -> Int? in
             if all.count >= Self.addressesMax { all.removeAll() }
-            var allowance = all[address] ?? Allowance(perSecond: Self.wrongKeysPerSecond, at: now)
-            if let wait = allowance.secondsToWait(at: now) { return wait }
-            allowance.spend(1, at: now)
-            all[address] = allowance
+            var bucket = all[address] ?? Allowance(perSecond: Self.wrongKeysPerSecond, at: now)
+            if let wait = bucket.secondsToWait(at: now) { return wait }
+            bucket.spend(1, at: now)
+            all[address] = bucket
             return nil
         }
         guard let wait else { return }
@@ -55,7 +60,8 @@ final class DoorCounts: Sendable {
         let name = caller.saidName
         keyless.withLock { all in
             var seen = all[address] ?? KeylessCaller(address: address)
-            (seen.name, seen.lastNanoseconds) = (name ?? seen.name, nanoseconds)
+            seen.name = name ?? seen.name
+            seen.lastNanoseconds = nanoseconds
             seen.requestCount += 1
             all[address] = seen
             guard all.count > Self.keylessMax,

@@ -1,30 +1,34 @@
-// What each key has used of its limits on this node. A key without limits is not counted.
+// Per-key rate limits, enforced by each node separately. Keys without limits are not tracked.
 
 import Synchronization
 
-/// An allowance that grows evenly, and holds what one second brings.
+/// A token bucket that refills at a constant rate and holds one second's worth of tokens.
 struct Allowance {
     private let perSecond: Double
     private var left: Double
     private var at: ContinuousClock.Instant
 
     init(perSecond: Int, at now: ContinuousClock.Instant) {
-        (self.perSecond, left, at) = (Double(perSecond), Double(perSecond), now)
+        self.perSecond = Double(perSecond)
+        left = Double(perSecond)
+        at = now
     }
 
-    /// - Returns: nil when something is left, or there is no limit.
+    /// Returns the seconds until a token is available, or nil if one is available now or there is no limit.
     mutating func secondsToWait(at now: ContinuousClock.Instant) -> Int? {
         spend(0, at: now)
         return perSecond <= 0 || left >= 1 ? nil : Int(((1 - left) / perSecond).rounded(.up))
     }
 
-    /// The size of an answer is known only afterwards, so the allowance can be overdrawn.
+    /// Removes tokens. The balance may go negative, because the size of a response is known only afterwards.
     mutating func spend(_ amount: Int, at now: ContinuousClock.Instant) {
         let seconds: Double = at.duration(to: now) / .seconds(1)
-        (left, at) = (min(perSecond, left + max(0, seconds) * perSecond) - Double(amount), max(at, now))
+        left = min(perSecond, left + max(0, seconds) * perSecond) - Double(amount)
+        at = max(at, now)
     }
 }
 
+/// Enforces each key's limits on request rate, byte rate and concurrent requests.
 final class KeyMeters: Sendable {
     fileprivate struct Meter {
         var limits: AccessKey.Limits
@@ -41,13 +45,14 @@ final class KeyMeters: Sendable {
 
     init(clock: @escaping @Sendable () -> ContinuousClock.Instant) { self.clock = clock }
 
+    /// Counts one request against the key's limits. Returns nil if the key has none, and throws if one is exceeded.
     func ticket(for permit: Permit) throws(OperationError) -> KeyTicket? {
         let limits = permit.key.limits
         let id = permit.id
         guard limits != AccessKey.Limits() else { return nil }
         let now = clock()
         let excess = meters.withLock { meters -> (limit: String, seconds: Int)? in
-            // There are more meters than keys only when keys have come and gone.
+            // The meters can outnumber the keys only after many keys have been created and removed.
             if meters.count >= Self.metersMax { meters = meters.filter { $0.value.waitingCount > 0 } }
             var meter = Meter(
                 limits: limits, requests: Allowance(perSecond: limits.requestsPerSecond, at: now),
@@ -74,7 +79,8 @@ final class KeyMeters: Sendable {
     }
 }
 
-/// One request of a key with limits. It counts as waiting until `finish`, or until the stream that holds it has ended.
+/// One in-flight request of a rate-limited key. It counts against the concurrency limit until `finish` is called or the
+/// response stream that holds the ticket ends.
 public final class KeyTicket: Sendable {
     private let id: KeyID
     private let owner: KeyMeters
@@ -87,8 +93,10 @@ public final class KeyTicket: Sendable {
 
     deinit { finish() }
 
+    /// Charges request or response bytes to the key's byte rate limit.
     public func spend(bytes: Int) { owner.meters.withLock { $0[id]?.bytes.spend(bytes, at: owner.clock()) } }
 
+    /// Releases the request's concurrency slot. Calling it again has no effect.
     public func finish() {
         guard !isFinished.exchange(true, ordering: .relaxed) else { return }
         owner.meters.withLock { $0[id]?.waitingCount -= 1 }

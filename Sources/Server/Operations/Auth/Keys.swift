@@ -1,24 +1,28 @@
-/// Making, listing and ending keys, and the audit of what was done with them.
+// Creating, listing, rotating and revoking API keys, and reading the audit log.
+/// The credential and TTL that a caller requests for a new key.
 public struct KeyInput: Sendable {
-    /// nil: the node makes a secret. A client that makes its own can repeat the request, and never sends the secret.
+    /// The hash of the key's secret or certificate. If nil, the node generates a secret. A client that generates its
+    /// own secret can retry the request, and never has to send the secret.
     public var proof: (kind: AccessKey.Proof, hash: [UInt8])?
     public var lifeSeconds: Int64?
 
     public init() {}
 }
 
+/// A key that was just created or rotated.
 public struct NewKey: Sendable {
     public var key: AccessKey
-    /// It is shown this once.
+    /// The secret, if the node generated one. It is returned only once and is not stored.
     public var secret: String?
 }
 
 extension MemoryOperations {
     private static let keySecondsMax: Int64 = 100 * 365 * 86_400
 
+    /// Creates an API key. Without a key of its own, a caller can do this only directly from the node's machine.
     /// - Parameters:
-    ///   - isGradual: a first key leaves the cluster open to callers without one.
-    ///   - isRelayed: the request shows that a proxy or a browser has sent it for somebody else.
+    ///   - isGradual: If this is the first key, callers without a key remain allowed.
+    ///   - isRelayed: Whether the request's headers show that a proxy or a browser sent it on behalf of another party.
     public func createKey(
         for agent: String, grants: [Grant], limits: AccessKey.Limits, _ input: KeyInput, isGradual: Bool,
         isRelayed: Bool, _ caller: Caller
@@ -26,14 +30,14 @@ extension MemoryOperations {
         try await requireKeeper(caller)
         if caller.isKeyless, isRelayed || caller.address.map(options.door.isOwnAddress) == false {
             throw OperationError(
-                .denied("the first key can only be made on the node's machine, and not through a proxy"))
+                .denied("the first key can only be created on the node's machine, and not through a proxy"))
         }
         try check(Validation.agentID(agent))
         if agent.hasPrefix("anonymous:") || agent.contains(":pid-") {
-            throw .invalid("a key needs a lasting name, and '\(agent)' is that of one request or process")
+            throw .invalid("a key needs a permanent agent id, but '\(agent)' identifies a single request or process")
         }
         guard (1...Grant.countMax).contains(grants.count) else {
-            throw .invalid("a key has 1 to \(Grant.countMax) grants (got \(grants.count))")
+            throw .invalid("a key must have 1 to \(Grant.countMax) grants (got \(grants.count))")
         }
         for grant in grants {
             try check(Self.problem(of: grant), of: "grant in '\(Validation.shortened(grant.pattern))'")
@@ -44,16 +48,16 @@ extension MemoryOperations {
         return try await submit(.create(made.key, isGradual: isGradual), making: made, caller)
     }
 
-    /// Replaces a key by one with the same agent, rights and limits, and unless told otherwise as long a life.
-    /// - Parameter graceSeconds: how long both are valid.
+    /// Replaces a key with a new one that has the same agent, grants and limits, and by default the same TTL.
+    /// - Parameter graceSeconds: How long the old key remains valid alongside the new one.
     public func rotateKey(
-        id: String, _ asked: KeyInput, graceSeconds: Int64, _ caller: Caller
+        id: String, _ requested: KeyInput, graceSeconds: Int64, _ caller: Caller
     ) async throws(OperationError) -> Stamped<NewKey> {
         let old = try await key(id, caller)
         guard (0...Self.keySecondsMax).contains(graceSeconds) else {
             throw .invalid("grace_secs must be 0 to \(Self.keySecondsMax)")
         }
-        var input = asked
+        var input = requested
         if input.lifeSeconds == nil, old.endNanoseconds < .max {
             input.lifeSeconds = max(1, Timestamp.difference(old.endNanoseconds, old.createdNanoseconds) / 1_000_000_000)
         }
@@ -77,7 +81,7 @@ extension MemoryOperations {
         return service.keyRing().keys
     }
 
-    /// nil when the caller came without a key of the cluster's.
+    /// Returns the caller's own key, or nil if the caller did not authenticate with a cluster key.
     public func ownKey(_ caller: Caller) async throws(OperationError) -> AccessKey? {
         try await barrier(caller.consistency, caller)
         try readmit(caller)
@@ -88,11 +92,12 @@ extension MemoryOperations {
         key.isRevoked ? "revoked" : key.isLive(at: now().nanoseconds) ? "valid" : "expired"
     }
 
-    public func audit(_ asked: AuditQuery, _ caller: Caller) async throws(OperationError) -> Stamped<AuditPage> {
+    /// Returns one page of the audit log, limited to the namespaces that the caller may audit.
+    public func audit(_ requested: AuditQuery, _ caller: Caller) async throws(OperationError) -> Stamped<AuditPage> {
         let namespaces = caller.permit?.namespaces(for: .audit)
-        try check(asked.namespace.flatMap(Validation.namespace))
-        var audit = asked
-        audit.limit = min(max(1, asked.limit), PageLimits.rowsMax)
+        try check(requested.namespace.flatMap(Validation.namespace))
+        var audit = requested
+        audit.limit = min(max(1, requested.limit), PageLimits.rowsMax)
         let page = try await query("audit", caller, needs: .audit) { [audit] (reader, _) throws(StoreError) in
             try reader.confined(to: namespaces).audit(audit)
         }
@@ -100,9 +105,11 @@ extension MemoryOperations {
         return page
     }
 
-    /// While keys are optional, a caller without one keeps its memories, but not keys, audit and secrets.
+    /// Returns whether the caller may access keys, the audit log and secrets. While keys are optional, a keyless caller
+    /// can still access memories, but not these.
     func isTrusted(_ caller: Caller) -> Bool { !caller.isKeyless || service.keyRing().mode == .open }
 
+    /// Throws unless the caller is a trusted administrator according to the cluster's latest state.
     func requireKeeper(_ caller: Caller) async throws(OperationError) {
         try caller.require(.admin)
         try await confirm(caller)
@@ -111,7 +118,7 @@ extension MemoryOperations {
 
     private func key(_ id: String, _ caller: Caller) async throws(OperationError) -> AccessKey {
         try await requireKeeper(caller)
-        // The text is not repeated, because it may be a secret that was given in place of its id.
+        // The error does not echo the id, because the caller may have passed a secret by mistake.
         guard let bytes = [UInt8](hexadecimal: id, count: 8), let permit = service.keyRing().permits[KeyID(hash: bytes)]
         else {
             throw OperationError(.notFound("there is no key with this id; 'mneme keys list' shows the ids"))
@@ -123,14 +130,17 @@ extension MemoryOperations {
     {
         var made = NewKey(key: template)
         if let proof = input.proof {
-            (made.key.proof, made.key.hash) = (proof.kind, proof.hash)
+            made.key.proof = proof.kind
+            made.key.hash = proof.hash
         } else {
             guard caller.idempotency == nil else {
                 throw .invalid(
-                    "a secret is never stored, so a request with an Idempotency-Key has to bring secret_sha256")
+                    "secret_sha256 is required with an Idempotency-Key, because a generated secret is never stored")
             }
             let secret = Proofs.freshSecret()
-            (made.secret, made.key.proof, made.key.hash) = (secret, .secret, SHA256Digest.of(Array(secret.utf8)))
+            made.secret = secret
+            made.key.proof = .secret
+            made.key.hash = SHA256Digest.of(Array(secret.utf8))
         }
         made.key.createdNanoseconds = now().nanoseconds
         made.key.endNanoseconds = .max
@@ -144,7 +154,8 @@ extension MemoryOperations {
         return made
     }
 
-    /// While a jump of the clock is unresolved, a TTL counted from the earlier time could lock the key's owner out.
+    /// Returns the time from which a key's TTL is counted. While a clock jump is unresolved, counting from the earlier
+    /// time could lock out the key's owner.
     private func ttlStart(of key: AccessKey) -> Int64 {
         guard let clock = options.clockSynchronization, clock.disagreement() != nil else {
             return key.createdNanoseconds
@@ -156,7 +167,7 @@ extension MemoryOperations {
         _ command: KeyCommand, making made: NewKey, _ caller: Caller
     ) async throws(OperationError) -> Stamped<NewKey> {
         let done = try await count(.key(command), caller, needs: .admin, at: now())
-        // A repeated request is answered with the times of the first.
+        // Return the stored key, so that a retry gets the timestamps of the first attempt.
         return done.with(NewKey(key: service.keyRing().permits[made.key.id]?.key ?? made.key, secret: made.secret))
     }
 
@@ -164,13 +175,13 @@ extension MemoryOperations {
         if grant.roles.isEmpty { return "it has no role" }
         if grant.pattern == Grant.everywhere { return nil }
         if !grant.roles.isDisjoint(with: [.sync, .monitor]) {
-            return "sync and monitor are about all namespaces, and go with ** only"
+            return "sync and monitor apply to all namespaces and can only be granted on **"
         }
         if grant.root.contains("*"), grant.pattern != "*" {
-            return "write NAME for one namespace, NAME/** for all below it too, or **"
+            return "use NAME for one namespace, NAME/** to include its descendants, or ** for all"
         }
         if grant.roles == .notify, !MessageRow.isInbox(grant.pattern) {
-            return "notify goes with _messages/AGENT or _messages/**"
+            return "notify can only be granted on _messages/AGENT or _messages/**"
         }
         return Validation.namespace(grant.root)
     }

@@ -1,9 +1,10 @@
 import JSON
 
-/// The public keys with which agents sign, and what a caller may put into metadata about who wrote.
+/// Operations on signers, the public keys with which agents sign memories and links.
 extension MemoryOperations {
-    /// - Parameter label: tells the further keys of one agent from its first.
-    /// - Returns: the name that signatures go under.
+    /// Registers an Ed25519 public key for an agent.
+    /// - Parameter label: Distinguishes an agent's additional keys from its first.
+    /// - Returns: The signer name that signatures refer to.
     public func registerSigner(
         agent: String?, label: String?, publicKey: [UInt8], _ caller: Caller
     ) async throws(OperationError) -> Stamped<String> {
@@ -11,18 +12,18 @@ extension MemoryOperations {
         try check(Validation.agentID(agent))
         try check(label.flatMap(Validation.agentID), of: "label")
         guard Ed25519.isSound(publicKey: publicKey) else {
-            throw .invalid("public_key belongs to no Ed25519 private key")
+            throw .invalid("public_key is not a valid Ed25519 public key")
         }
         let name = label.map { "\(agent)~\($0)" } ?? agent
         return try await count(.signer(SignerCommand(name: name, publicKey: publicKey)), caller, at: now()).with(name)
     }
 
-    /// Nothing more can be signed with it. What it has attested stays so.
+    /// Revokes a signer, so that new signatures from it are rejected. Existing attestations remain valid.
     public func revokeSigner(_ name: String, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
         try await count(.signer(SignerCommand(name: name, publicKey: nil)), caller, at: now())
     }
 
-    /// Every reader may ask for a name that it has found on a memory.
+    /// Looks up a signer by name. Any reader may do this, in order to verify a signature found on a memory.
     public func signer(_ name: String, _ caller: Caller) async throws(OperationError) -> Stamped<Signer> {
         let found = try await query("signer", caller, isBrief: true) { (reader, _) throws(StoreError) in
             try reader.signer(named: name)
@@ -36,7 +37,7 @@ extension MemoryOperations {
         return found.with(found.value.filter { caller.knows(agent: MemorySignature.agent(ofSigner: $0.name)) })
     }
 
-    /// An earlier build would store the signature unchecked.
+    /// Throws unless all members support signatures. An older build would store a signature without verifying it.
     func requireSignatures(_ caller: Caller) async throws(OperationError) {
         guard try await !hasLevel(FeatureLevel.keys, caller) else { return }
         let reason =
@@ -48,8 +49,8 @@ extension MemoryOperations {
 extension Caller {
     func knows(agent: String) -> Bool { permit.map { $0.key.agentID == agent || $0.may(.read, in: "_agents") } ?? true }
 
-    /// Takes out what the store itself says about writers. Clients send metadata back as they have read it, so this
-    /// is no reason to refuse.
+    /// Removes the authorship fields that only the store may set. They are dropped rather than rejected, because
+    /// clients send metadata back as they read it.
     func vouched(_ metadata: JSONValue) -> JSONValue {
         guard var object = metadata.objectValue, !object.isEmpty else { return metadata }
         object[MemorySignature.metadataKey] = nil
@@ -59,13 +60,14 @@ extension Caller {
 }
 
 extension MemorySignature {
-    /// v0.6.3 passed over a field `signature`, so only an object is taken for one.
+    /// Parses the `signature` field of a request. Values other than objects are ignored, because v0.6.3 ignored this
+    /// field.
     public static func sent(_ value: JSONValue?) throws(OperationError) -> MemorySignature? {
         guard value?.objectValue != nil else { return nil }
         guard let signature = MemorySignature(value), signature.signer.utf8.count <= 2 * Validation.agentIDBytesMax + 1
         else {
             throw .invalid(
-                "signature needs key, the name of a registered public key, and value, 128 hexadecimal digits")
+                "signature requires key (the name of a registered public key) and value (128 hexadecimal digits)")
         }
         return signature
     }

@@ -1,32 +1,34 @@
-// A copy of the whole store at one moment, for an administrator to take away.
+// Point-in-time backups of the whole store, which administrators can download.
 
 import BackupFormat
 
-/// The database at one moment, kept for as long as somebody holds this value.
+/// A point-in-time copy of the database. The copy exists for as long as this value is retained.
 public protocol StateCopy: Sendable {
     var manifest: BackupManifest { get }
-    /// Exactly `count` bytes of the database file.
+    /// Reads exactly `count` bytes of the database file.
     func read(atBytes offset: Int, count: Int) async throws(ServiceError) -> [UInt8]
 }
 
+/// Creates the database copies that backups are streamed from.
 public protocol BackupSource: Sendable {
-    /// Copies what this node has applied now. That takes as long as reading the whole database twice.
-    /// - Parameter client: who waits for it; the work ends early where it can when they leave.
+    /// Copies this node's applied state. This takes about as long as reading the whole database twice.
+    /// - Parameter client: The waiting client. If it disconnects, the copy is cancelled where possible.
     func copy(for client: (any WaitingClient)?) async throws(ServiceError) -> any StateCopy
 }
 
 extension MemoryOperations {
-    /// A state that holds every write acknowledged before this call, whatever consistency the caller asks for.
+    /// Returns a copy that includes every write acknowledged before this call, regardless of the caller's consistency
+    /// level.
     public func backup(_ caller: Caller) async throws(OperationError) -> any StateCopy {
-        // It holds the hashes of all keys and the secrets of webhooks.
+        // A backup contains all key hashes and webhook secrets.
         try await requireKeeper(caller)
         guard let backups else {
-            throw OperationError(.conflict("this node has no cluster whose state could be copied"))
+            throw OperationError(.conflict("backups are not available on this node"))
         }
         do { return try await backups.copy(for: caller.client) } catch { throw failure(error, during: "backup") }
     }
 
-    /// The bytes of the database from `offset` on, as many as make one piece of an answer.
+    /// Reads one response chunk of the database copy, starting at `offset`.
     public func piece(
         of copy: any StateCopy, atBytes offset: Int, _ caller: Caller
     ) async throws(OperationError) -> [UInt8] {

@@ -1,9 +1,9 @@
-/// Who belongs to the cluster and who leads it, and registers: small values with compare-and-set.
+/// Operations on cluster membership and leadership, and on registers (small values with compare-and-set).
 extension MemoryOperations {
     private static let registerKeyBytesMax = 512
     private static let registerValueBytesMax = 65_536
 
-    /// The members as this node knows them.
+    /// Returns this node's local view of the membership.
     public func membership(_ caller: Caller) async -> MembershipView {
         await cluster?.membership()
             ?? MembershipView(
@@ -11,14 +11,15 @@ extension MemoryOperations {
                 members: [])
     }
 
-    /// Makes the change and waits until the cluster has finished it, or the time is over.
+    /// Starts a membership change and waits until the cluster has finished it or `waitMilliseconds` has passed.
     public func change(
         _ plan: MembershipPlan, waitMilliseconds: Int, _ caller: Caller
     ) async throws(OperationError) -> MembershipOutcome {
-        // A change of members is no command of the store, so apply does not judge its key.
+        // A membership change is not a store command, so apply does not check its key.
         do { try await confirm(caller) } catch {
             guard case .service(.unavailable(let cause)) = error.reason else { throw error }
-            throw OperationError(.cluster(.unavailable("no majority answered, so nothing can be changed: \(cause)")))
+            throw OperationError(
+                .cluster(.unavailable("no majority responded, so the membership cannot be changed: \(cause)")))
         }
         let cluster = try administered(by: caller)
         let wait = caller.milliseconds(atMost: waitMilliseconds)
@@ -27,11 +28,13 @@ extension MemoryOperations {
         }
     }
 
-    /// - Parameter target: nil takes whoever is fittest.
+    /// Transfers leadership and waits for the new leader.
+    /// - Parameter target: The id of the new leader. Nil selects the best candidate.
     public func transferLeadership(
         to target: UInt64?, waitMilliseconds: Int, _ caller: Caller
     ) async throws(OperationError) -> TransferOutcome {
-        // Only a key can have been revoked, and an open node that cannot apply still has to be able to hand over.
+        // Skip the barrier for callers without a key. They cannot be revoked, and a node that cannot apply entries must
+        // still be able to transfer leadership.
         if caller.permit != nil { try await confirm(caller) }
         let cluster = try administered(by: caller)
         let wait = caller.milliseconds(atMost: waitMilliseconds)
@@ -43,7 +46,7 @@ extension MemoryOperations {
     private func administered(by caller: Caller) throws(OperationError) -> any ClusterService {
         try caller.require(.admin)
         guard let cluster else {
-            throw OperationError(.cluster(.unavailable("this node has no cluster whose members could be changed")))
+            throw OperationError(.cluster(.unavailable("membership changes are not available on this node")))
         }
         return cluster
     }
@@ -62,8 +65,10 @@ extension MemoryOperations {
         return found.with(row)
     }
 
-    /// - Parameter expectedVersion: 0 asks that the register is absent; nil asks nothing.
-    /// - Returns: whether it was set, and the version that it has now.
+    /// Sets a register, optionally with compare-and-set.
+    /// - Parameter expectedVersion: The required current version. Zero requires that the register is absent. Nil sets
+    ///   it unconditionally.
+    /// - Returns: Whether the register was set, and its current version.
     public func setRegister(
         _ key: String, to value: [UInt8], expectedVersion: UInt64?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(isSet: Bool, version: UInt64)> {
@@ -77,7 +82,8 @@ extension MemoryOperations {
         }
     }
 
-    /// A surface calls this itself for a value that was too large to be kept.
+    /// Validates the size of a register key and value. An interface calls this directly when a body was too large to
+    /// buffer.
     public static func checkRegister(key: String, valueBytes: Int) throws(OperationError) {
         guard (1...registerKeyBytesMax).contains(key.utf8.count) else {
             throw .invalid("register key must be 1 to \(registerKeyBytesMax) bytes")

@@ -1,23 +1,26 @@
-// Choosing the cluster's embedding model. The leader's backlog does the rest.
+// Selecting the cluster's embedding model. The leader then computes the new vectors in the background.
 
 import Embedding
 
-/// What became of the wish for a model.
+/// The result of a request to change the embedding model.
 public struct ModelChange: Sendable {
     public var tag: String
-    /// False if the cluster uses this model already.
+    /// False if the cluster already uses this model.
     public var isUnderWay: Bool
-    /// Names the members that lack the model's files; nil if there are none.
+    /// A warning that lists the members without the model's files, or nil if all have them.
     public var warning: String?
 }
 
 extension MemoryOperations {
-    /// Nodes say within a moment that a fetch has ended, and the wish may come sooner.
+    /// How long to wait for members to report their model files. A request can arrive just after a download, before the
+    /// node has reported it.
     private static let accountPatienceMilliseconds = 1_000
 
+    /// Switches the cluster to another embedding model.
     /// - Parameters:
-    ///   - name: of a known model, or the tag of one that a node was started with.
-    ///   - isForced: members may lack its files. They recall by words alone until they have them.
+    ///   - name: The name of a known model, or the tag of a model that a node was started with.
+    ///   - isForced: Proceed even if some members lack the model's files. They use keyword-only recall until they have
+    ///     them.
     public func useModel(
         _ name: String, isForced: Bool, _ caller: Caller
     ) async throws(OperationError) -> Stamped<ModelChange> {
@@ -31,11 +34,11 @@ extension MemoryOperations {
         let tag = try Self.tag(named: name, status)
         let deadline =
             ContinuousClock.now + .milliseconds(caller.milliseconds(atMost: Self.accountPatienceMilliseconds))
-        while !isForced, let lack = status.lack(ofModel: tag) {
+        while !isForced, let problem = status.lack(ofModel: tag) {
             guard ContinuousClock.now < deadline else {
-                throw OperationError(.conflict("\(lack). Nothing was changed; --force goes on all the same"))
+                throw OperationError(.conflict("\(problem). Nothing was changed; use --force to proceed anyway"))
             }
-            do { try await Task.sleep(for: .milliseconds(100)) } catch { throw OperationError(.conflict(lack)) }
+            do { try await Task.sleep(for: .milliseconds(100)) } catch { throw OperationError(.conflict(problem)) }
             status = await service.status()
         }
         let found = try await count(.useModel(UseModelCommand(model: tag)), caller, needs: .admin, at: now())
@@ -45,34 +48,37 @@ extension MemoryOperations {
     private static func tag(named name: String, _ status: NodeStatus) throws(OperationError) -> String {
         if let known = KnownModel.named(name), known.role == .embedder { return known.tag }
         let chosen = [status.models.current, status.models.next].compactMap { $0 }
-        let told = status.members.flatMap { status.models.nodes[$0.id]?.files ?? [] } + chosen
-        let own = Set(told).filter { KnownModel.tagged($0) == nil }.sorted()
+        let reported = status.members.flatMap { status.models.nodes[$0.id]?.files ?? [] } + chosen
+        let own = Set(reported).filter { KnownModel.tagged($0) == nil }.sorted()
         if let tag = (own + KnownModel.embedders.map(\.tag)).first(where: { $0 == name.nonBlank }) { return tag }
         let names = (KnownModel.embedders.map(\.name) + own).joined(separator: ", ")
-        throw .invalid("no embedding model is called '\(Validation.shortened(name))'; there are \(names)")
+        throw .invalid("unknown embedding model '\(Validation.shortened(name))'; available models: \(names)")
     }
 }
 
 extension NodeStatus {
-    /// What an operator should know of the members' models, and what to do about it.
+    /// Operator warnings about missing or mismatched embedding models, each with its remedy.
     public var modelWarnings: [String] {
         let lacks = [models.current, models.next].compactMap { $0.flatMap(lack(ofModel:)) }
         guard models.current == nil, models.next == nil else { return lacks }
         let own = Set(members.flatMap { models.nodes[$0.id]?.loaded ?? [] })
         guard own.count > 1 else { return [] }
         return [
-            "the nodes use different models (\(own.sorted().joined(separator: ", "))), and only the leader's gets new "
-                + "vectors: choose one with `mneme model use NAME`"
+            """
+            the nodes use different models (\(own.sorted().joined(separator: ", "))), and only the leader's model gets \
+            new vectors: choose one with `mneme model use NAME`
+            """
         ]
     }
 
-    /// nil if every member has the files of the model.
+    /// Describes which members lack the model's files and how to fix that. Returns nil if all members have them.
     fileprivate func lack(ofModel tag: String) -> String? {
         let ids = models.lacking(tag, among: members.map(\.id))
         guard !ids.isEmpty else { return nil }
         let list = ids.map { "\($0)" }.joined(separator: ", ")
-        let remedy = KnownModel.tagged(tag).map { "run `mneme model fetch \($0.name)`" } ?? "give --model its folder"
+        let remedy =
+            KnownModel.tagged(tag).map { "run `mneme model fetch \($0.name)`" } ?? "pass its directory to --model"
         return "\(ids.count == 1 ? "node \(list) lacks" : "nodes \(list) lack") the model \(tag): \(remedy) there "
-            + "(a build that does not know it needs an upgrade first; a node with --no-embeddings takes none)"
+            + "(upgrade first if the build does not know the model; a node with --no-embeddings loads none)"
     }
 }

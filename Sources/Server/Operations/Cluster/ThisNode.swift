@@ -1,21 +1,22 @@
 import Embedding
 
-/// How this node is. None of this needs a leader, so it works when nothing else does.
+/// Operations that report on the local node. They need no leader, so they work while the cluster is unavailable.
 extension MemoryOperations {
-    /// nil when this node computes no vectors.
+    /// The active embedding model, or nil if this node computes no embeddings.
     public var vectorModel: VectorModel? { embedding?.model }
 
-    /// The repository that this node's embedding model comes from, else its tag; nil when it has none.
+    /// The repository of the active embedding model, or its tag if it is not a known model. Nil without a model.
     public var embedderName: String? {
         vectorModel.map { KnownModel.named(String($0.tag.prefix { $0 != "@" }))?.repository ?? $0.tag }
     }
 
-    /// The one that reads English questions now; nil when this node reranks nothing.
+    /// The name of the reranker currently used for English queries, or nil if this node has no reranker.
     public var rerankerName: String? { (hasMultilingualModel ? reranking?.multilingualName : nil) ?? reranking?.name }
 
-    /// Reads a row and the text index. That costs the same in a store of any size, so it never queues behind other reads.
+    /// Probes one row and the full-text index. The cost does not depend on the size of the store, so the probe runs as
+    /// a brief read instead of queueing behind others.
     public func isHealthy(_ caller: Caller) async -> Bool {
-        // The node reads for itself here, and the caller needs no key.
+        // The node performs this read on its own behalf, so the caller needs no key.
         var node = caller
         node.identity = .shared
         return await readIfPossible("health", node, isBrief: true) { (reader) throws(StoreError) in
@@ -23,7 +24,8 @@ extension MemoryOperations {
         } != nil
     }
 
-    /// They are zero when the store does not answer, and for a key that may not read everything.
+    /// Counts policies, subscriptions and pending actions. Returns zeros if the read fails or the caller cannot read
+    /// all namespaces.
     public func governanceCounts(_ caller: Caller) async -> (policies: Int, subscriptions: Int, pending: Int) {
         guard caller.readable == nil else { return (0, 0, 0) }
         return await readIfPossible("capabilities", caller) { (reader) throws(StoreError) in
@@ -31,17 +33,17 @@ extension MemoryOperations {
         } ?? (0, 0, 0)
     }
 
-    /// nil when the store does not answer.
+    /// Returns the number of memories, or nil if the read fails.
     public func memoryCount(_ caller: Caller) async -> Int? {
         await readIfPossible("count", caller) { (reader) throws(StoreError) in try reader.count() }
     }
 
     public func status(_ caller: Caller) async -> NodeStatus { await service.status() }
 
-    /// The counters and gauges of consensus and storage, as Prometheus text.
+    /// Returns the Raft and storage metrics in Prometheus text format.
     public func metricsText(_ caller: Caller) async -> String { await service.metricsText() }
 
-    // MARK: Digests, by which replicas are compared without showing their content
+    // MARK: Digests, for comparing replicas without exposing their content
 
     public func recentDigests(_ caller: Caller) throws(OperationError) -> [RecentDigests.Entry] {
         try caller.require(.admin)
@@ -62,7 +64,7 @@ extension MemoryOperations {
             try reader.rowDigests(of: table, offset: offset, limit: limit)
         }
         guard let rows = found.value else {
-            throw OperationError(.notFound("there is no table '\(Validation.shortened(table))'"))
+            throw OperationError(.notFound("unknown table '\(Validation.shortened(table))'"))
         }
         return found.with(rows)
     }

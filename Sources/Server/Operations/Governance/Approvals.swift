@@ -1,20 +1,23 @@
-// Agents, and actions that wait for approval. Who may approve is decided in apply, where no race can change it.
+// Agent registration and the approval of pending actions. Apply decides who may approve, so that the check cannot race
+// with other writes.
 
+/// The result of approving a pending action.
 public enum Approval: Sendable {
     case executed(memoryID: String?, decidedBy: String)
-    /// The vote is counted, and more are needed.
+    /// The vote was counted, but the quorum has not been reached yet.
     case voted(votes: Int, quorum: Int)
 }
 
 extension MemoryOperations {
     private static let pendingDefault = 100
 
-    /// Returns the id of the agent's row.
+    /// Registers an agent and returns the id of its row.
     public func registerAgent(
         id: String, type: String, capabilities: [String], _ caller: Caller
     ) async throws(OperationError) -> Stamped<String> {
         try check(Validation.agentID(id) ?? Validation.agentType(type) ?? Validation.tags(capabilities))
-        // Tags are measured without the blanks around them, and here those are kept.
+        // Tag validation ignores surrounding whitespace, but capabilities are stored untrimmed, so check their total
+        // size.
         if capabilities.reduce(0, { $0 + $1.utf8.count }) > Validation.metadataBytesMax / 2 {
             throw .invalid("capabilities exceed max size of \(Validation.metadataBytesMax / 2) bytes together")
         }
@@ -32,7 +35,8 @@ extension MemoryOperations {
         }
     }
 
-    /// - Parameter before: only what was requested before the action of this number.
+    /// Returns one page of actions that are or were queued for approval.
+    /// - Parameter before: Return only actions requested before the action with this number.
     public func pending(
         status: String?, limit: Int?, before: Int64?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Page<PendingAction>> {
@@ -54,7 +58,7 @@ extension MemoryOperations {
         }
     }
 
-    /// Returns who decided.
+    /// Rejects a pending action and returns the id of the deciding agent.
     public func reject(id: String, _ caller: Caller) async throws(OperationError) -> Stamped<String> {
         let committed = try await decide(id: id, isApproval: false, caller)
         switch committed.outcome {
@@ -75,7 +79,7 @@ extension MemoryOperations {
         return try await submit(.decide(command), caller, needs: .approve, at: now)
     }
 
-    /// v0.6.3 calls all of these a rejected approval, an unknown id too.
+    /// Maps a refusal to an error. Like v0.6.3, it reports most refusals as "approve rejected", even an unknown id.
     private static func approvalRefused(_ refusal: Refusal, _ detail: String) -> OperationError.Reason {
         switch refusal {
         case .pendingMissing: .denied("approve rejected: pending action not found: \(Validation.shortened(detail))")

@@ -1,6 +1,7 @@
 import JSON
 
-/// Namespaces, the tree of them, and their standards: the memories that hold their rules and policies.
+/// Operations on namespaces, their tree, and their standards. A standard is the memory that holds a namespace's rules
+/// and policy.
 extension MemoryOperations {
     private static let taxonomyLimitDefault = 1_000
     private static let taxonomyLimitMax = 10_000
@@ -11,6 +12,7 @@ extension MemoryOperations {
         }
     }
 
+    /// Returns the namespace tree with memory counts, optionally limited to the subtree at `prefix`.
     public func taxonomy(
         prefix: String?, depth: Int?, limit: Int?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Taxonomy> {
@@ -34,7 +36,7 @@ extension MemoryOperations {
         }
     }
 
-    /// The namespaces that this one inherits from, and the standards that they have.
+    /// Returns the inheritance chain of a namespace and the standards set along it.
     public func inheritedStandards(
         of namespace: String, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(chain: [String], standards: [NamespaceStandard])> {
@@ -45,10 +47,11 @@ extension MemoryOperations {
         }
     }
 
+    /// Sets the standard of a namespace.
     /// - Parameters:
-    ///   - memoryID: nil makes a placeholder.
-    ///   - governance: the policy, as it will stand in the memory's metadata.
-    /// - Returns: the id of the standard's memory.
+    ///   - memoryID: The memory to use as the standard. Nil creates a placeholder memory.
+    ///   - governance: The policy to store in that memory's metadata.
+    /// - Returns: The id of the standard's memory.
     public func setStandard(
         of namespace: String, memoryID: String?, parent: String?, governance: JSONValue?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<String> {
@@ -65,7 +68,7 @@ extension MemoryOperations {
         return committed.with(id)
     }
 
-    /// Returns whether there was one.
+    /// Clears the standard of a namespace and returns whether one was set.
     public func clearStandard(of namespace: String, _ caller: Caller) async throws(OperationError) -> Stamped<Bool> {
         try check(Validation.namespace(namespace))
         let cleared = try await count(.clearStandard(ClearStandardCommand(namespace: namespace)), caller, at: now())

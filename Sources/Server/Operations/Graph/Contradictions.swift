@@ -1,13 +1,14 @@
-// What among the memories of one topic contradicts what.
+// Finds memories on the same topic that may contradict each other.
 
+/// Two memories that are linked as contradicting, or that are assumed to contradict each other.
 public struct ContradictingPair: WeighedRow {
     public var key: LinkKey
-    /// No link says so: the two only have different contents.
+    /// True if no stored link exists and the pair was inferred from differing content alone.
     public var isSynthesized: Bool
     public var weightBytes: Int { 160 }
 }
 
-/// What is compared of a memory. Contents are long and mostly alike, so each is looked at once.
+/// The fields of a memory that are compared. Contents are long and often similar, so each is hashed once.
 private struct Compared {
     var id: String
     var title: [UInt8]
@@ -16,18 +17,19 @@ private struct Compared {
 
 extension MemoryOperations {
     private static let candidatesDefault = 50
-    /// Synthesized pairs grow with the square of the candidates.
+    /// The maximum number of synthesized pairs, whose count grows quadratically with the number of candidates.
     public static let pairsMax = 10_000
 
-    /// - Returns: stored links first, then a pair for every two memories that say something else. There may be more
-    ///   when the page has a continuation, or `pairsMax` is reached.
+    /// Lists the memories of a topic or namespace, and the pairs among them that may contradict each other.
+    /// - Returns: The stored contradiction links, followed by a synthesized pair for every two memories with different
+    ///   content. The result may be incomplete if the page has a continuation or `pairsMax` is reached.
     public func contradictions(
         topic: String?, namespace: String?, limit: Int?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(memories: Page<Memory>, pairs: [ContradictingPair])> {
         if topic == nil, namespace == nil { throw .invalid("topic or namespace is required") }
         try check(namespace.flatMap(Validation.namespace))
-        let usual = topic == nil ? Self.candidatesDefault : PageLimits.rowsMax
-        var query = ListQuery(namespace: namespace, limit: min(limit ?? usual, PageLimits.rowsMax))
+        let defaultLimit = topic == nil ? Self.candidatesDefault : PageLimits.rowsMax
+        var query = ListQuery(namespace: namespace, limit: min(limit ?? defaultLimit, PageLimits.rowsMax))
         query.topic = topic
         return try await pagedQuery("contradictions", caller) { [query] (reader, now) throws(StoreError) in
             var compared: [Compared] = []
@@ -58,8 +60,8 @@ extension MemoryOperations {
 
     private static func synthesizedPairs(_ compared: [Compared], hasTopic: Bool) -> [ContradictingPair] {
         var found: [ContradictingPair] = []
-        for (place, first) in compared.enumerated() {
-            for second in compared.dropFirst(place + 1)
+        for (index, first) in compared.enumerated() {
+            for second in compared.dropFirst(index + 1)
             where (hasTopic || first.title == second.title) && first.contentDigest != second.contentDigest {
                 if found.count == pairsMax { return found }
                 let key = LinkKey(sourceID: first.id, targetID: second.id, relation: "contradicts")

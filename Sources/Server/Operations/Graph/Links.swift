@@ -1,6 +1,6 @@
 import JSON
 
-/// Links, walks over them, and entities. These take whole ids; no prefix is resolved.
+/// Operations on links, graph traversal and entities. They require full ids and do not resolve prefixes.
 extension MemoryOperations {
     public static let graphLimitDefault = 200
     private static let namesakesMax = 20
@@ -18,19 +18,20 @@ extension MemoryOperations {
         return committed.with(())
     }
 
-    /// Removes the link, or all from its source to its target, and returns their number.
+    /// Removes a link and returns the number of links removed. With `takesEveryRelation`, removes all links from the
+    /// source to the target.
     public func unlink(
         _ key: LinkKey, takesEveryRelation: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Int> {
         try check(Validation.link(key))
-        var terms = CommandTerms()
-        terms.relation = takesEveryRelation ? nil : key.relation
+        var commandOptions = CommandTerms()
+        commandOptions.relation = takesEveryRelation ? nil : key.relation
         let command = UnlinkCommand(sourceID: key.sourceID, targetID: key.targetID)
-        return try await count(.unlink(command), caller, at: now(), terms: terms)
+        return try await count(.unlink(command), caller, at: now(), terms: commandOptions)
     }
 
-    /// Ends the validity of a link, now unless `until` says otherwise.
-    /// - Returns: nil when there is no such link.
+    /// Sets the end of a link's validity to `until`, or to the current time.
+    /// - Returns: The new and the previous end time, or nil if the link does not exist.
     public func invalidate(
         _ key: LinkKey, until: String?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(end: String, previous: String?)?> {
@@ -50,6 +51,7 @@ extension MemoryOperations {
         return try await query("links", caller) { (reader, _) throws(StoreError) in try reader.links(of: id) }
     }
 
+    /// Returns the outgoing links of a memory, ordered by the time at which they became valid.
     public func timeline(
         of sourceID: String, since: String?, until: String?, limit: Int?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<[GraphStep]> {
@@ -60,12 +62,13 @@ extension MemoryOperations {
         }
     }
 
-    public func walk(_ asked: GraphQuery, _ caller: Caller) async throws(OperationError) -> Stamped<[GraphStep]> {
-        try check(Validation.id(asked.sourceID), of: "source_id")
-        var walk = asked
-        walk.limit = min(max(1, asked.limit), PageLimits.rowsMax)
-        // Blank entries say nothing; a list without others allows nobody.
-        walk.allowedAgents = asked.allowedAgents?.compactMap { WrittenText.trimmed($0).nonEmpty }
+    /// Follows outgoing links from a memory, up to the query's maximum depth.
+    public func walk(_ requested: GraphQuery, _ caller: Caller) async throws(OperationError) -> Stamped<[GraphStep]> {
+        try check(Validation.id(requested.sourceID), of: "source_id")
+        var walk = requested
+        walk.limit = min(max(1, requested.limit), PageLimits.rowsMax)
+        // Drop empty and whitespace-only entries. A list that ends up empty matches no agent.
+        walk.allowedAgents = requested.allowedAgents?.compactMap { WrittenText.trimmed($0).nonEmpty }
         for agent in walk.allowedAgents ?? [] { try check(Validation.agentID(agent), of: "allowed_agents entry") }
         guard (1...StoreReader.graphDepthMax).contains(walk.depthMax) else {
             throw OperationError(
@@ -78,7 +81,7 @@ extension MemoryOperations {
 
     // MARK: Entities
 
-    /// Makes an entity, or adds aliases to the one of that name.
+    /// Creates an entity, or adds aliases to the existing entity with that name.
     public func registerEntity(
         name: String, namespace: String, aliases given: [String], metadata: JSONObject, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(id: String, isNew: Bool, aliases: [String])> {
@@ -102,7 +105,7 @@ extension MemoryOperations {
         return committed.with((id, isNew, all))
     }
 
-    /// All that go by this alias, newest first.
+    /// Returns the entities that have this alias, newest first.
     public func entities(
         alias: String, namespace: String?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<[Entity]> {

@@ -1,16 +1,16 @@
-/// How memories leave: forgotten, merged into one, expired, archived and brought back.
+/// Operations that remove or restore memories: forget, consolidate, expiry collection and the archive.
 extension MemoryOperations {
-    /// One command of a collection removes so many memories, so that other writes get their turn.
+    /// The maximum number of memories removed by one collection command, so that other writes can run in between.
     private static let collectBatch = 500
     private static let patternBytesMax = 65_536
     private static let archiveIDsMax = 1_000
     private static let archivePageDefault = 50
     private static let nanosecondsPerDay: Int64 = 86_400_000_000_000
 
-    /// Whether what expires or is forgotten goes to the archive.
+    /// Whether expired and forgotten memories are archived instead of deleted.
     public var archivesOnCollect: Bool { options.archivesOnCollect }
 
-    /// Removes the memories that meet all given conditions, and returns their number.
+    /// Removes the memories that match all given conditions, and returns how many were removed.
     public func forget(
         namespace: String?, tier: Tier?, pattern: String?, tags: [String] = [], isDryRun: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Int> {
@@ -21,17 +21,18 @@ extension MemoryOperations {
         if let pattern, pattern.utf8.count > Self.patternBytesMax {
             throw .invalid("pattern exceeds max size of \(Self.patternBytesMax) bytes")
         }
-        // A pattern without a word would match the rows that hold the word "empty", and they would be gone.
-        if let pattern, !SearchText.hasWords(pattern) { throw .invalid("pattern has no word to search for") }
+        // A pattern without words would match, and therefore delete, the rows that contain the word "empty".
+        if let pattern, !SearchText.hasWords(pattern) { throw .invalid("pattern must contain at least one word") }
         let now = now()
         let command = ForgetCommand(
             namespace: namespace, tier: tier, pattern: pattern, archives: options.archivesOnCollect, at: now.text)
-        var terms = CommandTerms()
-        (terms.tags, terms.isDryRun) = (tags, isDryRun)
-        return try await remove(.forget(command), caller, at: now, terms: terms)
+        var commandOptions = CommandTerms()
+        commandOptions.tags = tags
+        commandOptions.isDryRun = isDryRun
+        return try await remove(.forget(command), caller, at: now, terms: commandOptions)
     }
 
-    /// Replaces memories by their summary, and returns its id.
+    /// Replaces several memories with one summary, and returns the id of the summary.
     public func consolidate(
         ids: [String], title: String, summary: String, namespace: String?, tier: Tier?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<String> {
@@ -46,7 +47,7 @@ extension MemoryOperations {
         return committed.with(id)
     }
 
-    /// Removes what has expired, with as many commands as it takes, and returns the number.
+    /// Removes all expired memories, in as many commands as needed, and returns how many were removed.
     public func collectExpired(isDryRun: Bool = false, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
         try caller.require(isDryRun ? .read : .write, in: Grant.everywhere)
         if isDryRun {
@@ -66,7 +67,7 @@ extension MemoryOperations {
 
     // MARK: The archive
 
-    /// What was archived last comes first.
+    /// Returns one page of the archive, most recently archived first.
     public func archived(
         namespace: String?, limit: Int?, offset: Int, after: (archivedAt: String, id: String)?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Page<ArchivedMemory>> {
@@ -83,7 +84,7 @@ extension MemoryOperations {
         try await query("archive stats", caller) { (reader, _) throws(StoreError) in try reader.archiveCounts() }
     }
 
-    /// Nothing is moved when one of the ids is invalid.
+    /// Moves memories to the archive. If any id is malformed, nothing is moved.
     public func archive(
         ids: [String], reason: String, isDryRun: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(archived: [String], missing: [String])> {
@@ -91,26 +92,28 @@ extension MemoryOperations {
         for id in ids { try check(Validation.id(id), of: "id \(Validation.shortened(id))") }
         try check(Validation.archiveReason(reason))
         let now = now()
-        var terms = CommandTerms()
-        terms.isDryRun = isDryRun
+        var commandOptions = CommandTerms()
+        commandOptions.isDryRun = isDryRun
         let command = ArchiveCommand(ids: ids, reason: reason, at: now.text)
-        return try await archiveInSteps(command, caller, at: now, terms: terms)
+        return try await archiveInSteps(command, caller, at: now, terms: commandOptions)
     }
 
-    /// - Parameter days: nil empties the archive.
+    /// Permanently deletes archived memories, and returns how many were deleted.
+    /// - Parameter days: The minimum time since archiving. Nil purges regardless of age.
     public func purgeArchive(
         olderThanDays days: Int?, namespace: String? = nil, isDryRun: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Int> {
         try check(namespace.flatMap(Validation.namespace))
-        var terms = CommandTerms()
-        (terms.namespace, terms.isDryRun) = (namespace, isDryRun)
+        var commandOptions = CommandTerms()
+        commandOptions.namespace = namespace
+        commandOptions.isDryRun = isDryRun
         if let days, days < 0 { throw .invalid("older_than_days must be >= 0 (got \(days))") }
         let now = days == nil ? now() : try await collectionTime()
         let before = days.map { days in
             let (age, overflow) = Int64(days).multipliedReportingOverflow(by: Self.nanosecondsPerDay)
             return Timestamp.text(nanoseconds: overflow ? .min : Timestamp.difference(now.nanoseconds, age))
         }
-        return try await remove(.purge(PurgeCommand(archivedBefore: before)), caller, at: now, terms: terms)
+        return try await remove(.purge(PurgeCommand(archivedBefore: before)), caller, at: now, terms: commandOptions)
     }
 
     public func restore(id: String, _ caller: Caller) async throws(OperationError) -> Stamped<String> {

@@ -1,11 +1,11 @@
-// What a caller says to store or change a memory: the fields, their defaults, and the order of their checks.
+// The input for creating or updating a memory: its fields, their defaults and the order of validation.
 
 import JSON
 import StateMachine
 
-/// How long memories live when the caller does not say.
+/// The default TTL of each tier, used when a request sets no expiry.
 public struct TimeToLive: Hashable, Sendable {
-    /// Seconds; nil means no expiry.
+    /// The TTL in seconds. Nil means that memories of the tier do not expire.
     public var shortSeconds: Int64?
     public var midSeconds: Int64?
     public var longSeconds: Int64?
@@ -23,6 +23,7 @@ public struct TimeToLive: Hashable, Sendable {
     }
 }
 
+/// The fields of a memory to store, with their defaults.
 public struct CreateInput: Sendable {
     public var title = ""
     public var content = ""
@@ -32,12 +33,14 @@ public struct CreateInput: Sendable {
     public var priority = 5
     public var confidence = 1.0
     public var source = "api"
-    /// An RFC 3339 time, which goes before `ttlSeconds`; without either the tier decides.
+    /// An RFC 3339 expiry time, which takes precedence over `ttlSeconds`. If both are nil, the tier's default TTL
+    /// applies.
     public var expiresAt: String?
     public var ttlSeconds: Int64?
     public var metadata = JSONValue.object(JSONObject())
     public var scope: String?
-    /// Over an existing title, priority and confidence are replaced instead of raised, and the source stays.
+    /// When merging into a memory with the same title, replace priority and confidence instead of only raising them,
+    /// and keep the existing source.
     public var replacesRank = false
     public var signature: MemorySignature?
 
@@ -45,7 +48,7 @@ public struct CreateInput: Sendable {
 
     var setsLife: Bool { expiresAt != nil || ttlSeconds != nil }
 
-    /// The first failing check, in the order of the contract; nil when all pass.
+    /// Returns the first validation error in the order that v0.6.3 checks fields, or nil if the input is valid.
     func invalidity(at now: MemoryOperations.Moment) -> String? {
         if let reason = Validation.title(title) { return reason }
         if let reason = Validation.content(content) { return reason }
@@ -63,9 +66,10 @@ public struct CreateInput: Sendable {
         return Validation.metadata(metadata)
     }
 
+    /// Builds the store command for this input.
     /// - Parameters:
-    ///   - agentID: written into the metadata over whatever the caller put there; nil leaves the metadata as sent.
-    ///   - scope: the same.
+    ///   - agentID: Overwrites `agent_id` in the metadata, unless nil.
+    ///   - scope: Overwrites `scope` in the metadata, unless nil.
     func command(
         id: String, at now: MemoryOperations.Moment, timeToLive: TimeToLive, agentID: String?, scope: String?,
         _ caller: Caller
@@ -86,7 +90,7 @@ public struct CreateInput: Sendable {
     }
 }
 
-/// A field that is nil stays as it is.
+/// The fields to change in a memory. Nil fields are left unchanged.
 public struct UpdateInput: Sendable {
     public var title: String?
     public var content: String?
@@ -96,10 +100,10 @@ public struct UpdateInput: Sendable {
     public var priority: Int?
     public var confidence: Double?
     public var expiresAt: String?
-    /// The memory keeps its tier and has no end any more. This goes before `expiresAt`.
+    /// Removes the expiry without changing the tier. Takes precedence over `expiresAt`.
     public var clearsExpiry = false
     public var metadata: JSONValue?
-    /// It covers the memory as it is after the update.
+    /// A signature over the memory as it will be after the update.
     public var signature: MemorySignature?
 
     public init() {}

@@ -1,9 +1,9 @@
-/// Reading, changing, promoting and deleting the memory with an id, or with the only id that begins so.
+/// Operations that read, update, promote or delete a single memory, identified by its id or a unique id prefix.
 extension MemoryOperations {
-    /// A memory with this many links is no brief lookup.
+    /// The link count at which a lookup becomes too expensive to run as a brief read.
     private static let briefLinksMax = 64
 
-    /// The memory and its links, from one state of the store.
+    /// Returns a memory and its links, read from the same snapshot.
     public func memory(
         id: String, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(memory: Memory, links: [Link])> {
@@ -14,7 +14,7 @@ extension MemoryOperations {
             if isFirst { return (found, try reader.fewLinks(of: memory.id, limit: Self.briefLinksMax)) }
             return (found, try reader.links(of: memory.id))
         }
-        // A prefix may have to pass over any number of rows that the caller's key cannot read.
+        // A prefix lookup is not brief for a restricted key, because it may skip any number of unreadable rows.
         let isBrief = caller.readable == nil || FreshID.isWhole(id)
         var found = try await query("lookup", caller, isBrief: isBrief) { (reader, _) throws(StoreError) in
             try look(reader, isFirst: true)
@@ -27,7 +27,8 @@ extension MemoryOperations {
         return found.with((try Self.single(found.value.0, id, at: found.stamp), found.value.links ?? []))
     }
 
-    /// - Parameter expectedVersion: any other version is a conflict; nil takes whichever there is.
+    /// Changes the given fields of a memory.
+    /// - Parameter expectedVersion: The required current version. Any other version is a conflict. Nil skips the check.
     public func update(
         id: String, _ input: UpdateInput, expectedVersion: UInt64?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Memory> {
@@ -35,11 +36,12 @@ extension MemoryOperations {
         let (target, now) = (try await target(id, caller), try await synchronizedNow())
         let command = input.command(id: target.id, at: now.text, expectedVersion: expectedVersion, caller)
         if input.signature != nil { try await requireSignatures(caller) }
-        var terms = CommandTerms()
+        var commandOptions = CommandTerms()
         if input.tier == .mid, let seconds = options.timeToLive.midSeconds {
-            terms.tierEnd = Timestamp.text(nanoseconds: Timestamp.adding(seconds: seconds, to: now.ttlStartNanoseconds))
+            commandOptions.tierEnd = Timestamp.text(
+                nanoseconds: Timestamp.adding(seconds: seconds, to: now.ttlStartNanoseconds))
         }
-        let committed = try await submit(.update(command), caller, at: now, terms: terms)
+        let committed = try await submit(.update(command), caller, at: now, terms: commandOptions)
         try target.checkReached(committed, expectedVersion: expectedVersion)
         guard case .updated(let memory) = committed.outcome else { throw refusal(committed) }
         return committed.with(memory)
@@ -52,7 +54,7 @@ extension MemoryOperations {
         try caller.require(.write)
         let agentID: String
         do { agentID = try self.agentID(of: caller) } catch {
-            // v0.6.3 finds the memory before it looks at the caller.
+            // v0.6.3 looks up the memory before it validates the agent id, so "not found" takes precedence.
             _ = try Self.single(try await lookup(id, caller), id)
             throw error
         }
@@ -65,8 +67,9 @@ extension MemoryOperations {
         return committed.with(.done(()))
     }
 
-    /// Makes the memory one of the long tier, and returns its whole id.
-    /// - Parameter toNamespace: an ancestor of its namespace. The memory is copied there, and the id is the copy's.
+    /// Promotes a memory to the long tier, and returns its full id.
+    /// - Parameter toNamespace: An ancestor of the memory's namespace. If set, the memory is copied there instead, and
+    ///   the id of the copy is returned.
     public func promote(
         id: String, toNamespace: String? = nil, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Governed<String>> {
@@ -89,10 +92,10 @@ extension MemoryOperations {
         return committed.with(.done(id))
     }
 
-    /// The row that a write is meant for.
+    /// The row that an id or id prefix in a write resolved to.
     private struct WriteTarget {
         var id: String
-        /// Why the id names no row now. It is the answer, unless the write turns out to be a retry.
+        /// The error from resolving the prefix. It is returned to the caller unless the write turns out to be a retry.
         var failure: OperationError?
 
         func checkReached(_ committed: Committed, expectedVersion: UInt64?) throws(OperationError) {
@@ -106,8 +109,9 @@ extension MemoryOperations {
         }
     }
 
-    /// A whole id is taken as it is, because the command itself finds out whether the row exists. A prefix that names no
-    /// row may belong to the retry of a delete: with an idempotency key the command is sent, and finds its first outcome.
+    /// Resolves the id of a write. A full id is not looked up, because apply checks whether the row exists. An
+    /// unmatched prefix may be the retry of a delete, so with an idempotency key the command is still submitted to
+    /// retrieve its original outcome.
     private func target(_ id: String, _ caller: Caller) async throws(OperationError) -> WriteTarget {
         try caller.require(.write)
         if FreshID.isWhole(id) { return WriteTarget(id: id) }
@@ -118,11 +122,12 @@ extension MemoryOperations {
         }
     }
 
-    /// A write never resolves its prefix on a stale state, whatever the caller accepts for reads.
+    /// Looks up an id prefix for a write. The read is always linearizable, regardless of the caller's consistency
+    /// level.
     private func lookup(_ id: String, _ caller: Caller) async throws(OperationError) -> MemoryLookup {
         try await barrier(.linearizable, caller)
-        let looker = caller.detached.looking(from: caller.asAgent)
-        return try await read("lookup", looker, isBrief: caller.readable == nil) { (reader) throws(StoreError) in
+        let viewer = caller.detached.looking(from: caller.asAgent)
+        return try await read("lookup", viewer, isBrief: caller.readable == nil) { (reader) throws(StoreError) in
             try reader.lookup(id)
         }.value
     }

@@ -1,21 +1,22 @@
-/// Carries out a large removal as several commands, each of which fits the storage budget.
+/// Splits a large removal into several commands, each of which fits the storage budget.
 ///
-/// Every step has an idempotency key that follows from the request's. So a retry on any node is told the outcomes of
-/// the steps that were made, goes on behind them, and arrives at the same sum.
+/// Each step derives its idempotency key from that of the request. A retry on any node therefore gets the outcomes of
+/// the completed steps, resumes after them, and reports the same total.
 extension MemoryOperations {
     func remove(
         _ command: Command, _ caller: Caller, at now: Moment, terms: CommandTerms = CommandTerms()
     ) async throws(OperationError) -> Stamped<Int> {
-        var terms = bounded(terms)
+        var commandOptions = bounded(commandOptions)
         var total = 0
         var number = 0
         while true {
             do throws(OperationError) {
-                let step = try await submit(command, caller.forStep(number), at: now, terms: terms)
+                let step = try await submit(command, caller.forStep(number), at: now, terms: commandOptions)
                 if case .counted(let count) = step.outcome { return step.with(total + count) }
-                guard case .unfinished(let count, let place) = step.outcome else { throw refusal(step) }
-                terms.step?.place = place
-                (total, number) = (total + count, number + 1)
+                guard case .unfinished(let count, let cursor) = step.outcome else { throw refusal(step) }
+                commandOptions.step?.place = cursor
+                total = total + count
+                number = number + 1
             } catch {
                 throw error.after(removing: total)
             }
@@ -32,14 +33,16 @@ extension MemoryOperations {
             do throws(OperationError) {
                 let step = try await submit(
                     .archive(command), caller.forStep(whole.ids.count - command.ids.count), at: now,
-                    mayMissQuorum: true, terms: bounded(terms))
+                    mayMissQuorum: true, terms: bounded(commandOptions))
                 guard case .archived(let archived, let missing) = step.outcome else { throw refusal(step) }
                 all = (all.archived + archived, all.missing + missing)
                 command.ids = Array(command.ids.dropFirst(archived.count + missing.count))
-                // Peers are told in order, so those that have the last step have all.
+                // Changes are pushed to peers in order, so a peer that has the last step has all of them.
                 quorum = step.quorum ?? quorum
                 guard command.ids.isEmpty else { continue }
-                guard !terms.isDryRun, let quorum, let reason = quorum.missReason else { return step.with(all) }
+                guard !commandOptions.isDryRun, let quorum, let reason = quorum.missReason else {
+                    return step.with(all)
+                }
                 throw OperationError(.quorumNotMet(quorum, reason: reason), at: step.stamp)
             } catch {
                 throw error.after(removing: all.archived.count)
@@ -47,15 +50,16 @@ extension MemoryOperations {
         }
     }
 
-    private func bounded(_ terms: CommandTerms) -> CommandTerms {
-        var terms = terms
-        if !terms.isDryRun { terms.step = RemovalStep(bytesMax: options.removalStepBytes) }
-        return terms
+    private func bounded(_ commandOptions: CommandTerms) -> CommandTerms {
+        var commandOptions = commandOptions
+        if !commandOptions.isDryRun { commandOptions.step = RemovalStep(bytesMax: options.removalStepBytes) }
+        return commandOptions
     }
 }
 
 extension Caller {
-    /// No client's key holds a blank.
+    /// Returns a caller with the idempotency key for one step. The key contains a space, which client keys cannot, so
+    /// they never collide.
     fileprivate func forStep(_ number: Int) -> Caller {
         guard number > 0, let idempotency else { return self }
         var caller = self
@@ -66,13 +70,14 @@ extension Caller {
 }
 
 extension OperationError {
-    /// Once a step has been made, no error may say that nothing was written.
+    /// Adds the number of removed memories to the error. After a completed step, an error must not claim that nothing
+    /// was written.
     func after(removing count: Int) -> OperationError {
         guard count > 0 else { return self }
         let done = "stopped after \(count) memories were removed"
         switch reason {
         case .service(.unavailable(let cause)), .service(.overloaded(let cause)), .service(.outcomeUnknown(let cause)):
-            return OperationError(.service(.outcomeUnknown(reason: "\(done); repeat it for the rest (\(cause))")))
+            return OperationError(.service(.outcomeUnknown(reason: "\(done); retry to remove the rest (\(cause))")))
         case .denied(let cause): return OperationError(.denied("\(cause); \(done)"), at: stamp)
         case .notAdmitted: return OperationError(.denied("\(Self.notAdmittedText); \(done)"), at: stamp)
         default: return self

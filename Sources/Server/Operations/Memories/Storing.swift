@@ -1,16 +1,18 @@
-// Storing one memory, or many with one command.
+// Storing a single memory, or a batch of memories in one command.
 
+/// The result of storing one memory.
 public struct StoredMemory: Sendable {
     public var id: String
     public var version: UInt64
     public var agentID: String
-    /// false: it was merged into the memory that had its title.
+    /// False if the input was merged into an existing memory with the same title.
     public var isNew: Bool
-    /// The author of the row, which after a merge is not the caller. nil: it has none, or it was not read.
+    /// The author of the stored row, which after a merge may differ from the caller. Nil if the row has no author or
+    /// was not read.
     public var authorID: String?
-    /// The ids of memories with similar titles. nil: they could not be looked up, which costs a hint and not the write.
+    /// The ids of memories with similar titles. Nil if that lookup failed, which does not affect the write.
     public var similarIDs: [String]?
-    /// nil when the write waited for no peers.
+    /// The federation quorum status, or nil if the write did not wait for peers.
     public var quorum: QuorumStanding?
 }
 
@@ -18,7 +20,7 @@ extension MemoryOperations {
     private static let bulkItemsMax = 1_000
     private static let similarTitlesMax = 5
 
-    /// Stores a memory, or merges it into the one of the same namespace and title.
+    /// Stores a memory, or merges it into the existing memory with the same namespace and title.
     public func store(
         _ input: CreateInput, readsAuthor: Bool = false, _ caller: Caller
     ) async throws(OperationError) -> Stamped<Governed<StoredMemory>> {
@@ -30,14 +32,16 @@ extension MemoryOperations {
             id: freshID(), at: now, timeToLive: options.timeToLive, agentID: agentID,
             scope: input.scope, caller)
         if input.signature != nil { try await requireSignatures(caller) }
-        var terms = CommandTerms()
-        (terms.setLives, terms.replacesRank) = (input.setsLife ? [command.id] : [], input.replacesRank)
+        var commandOptions = CommandTerms()
+        commandOptions.setLives = input.setsLife ? [command.id] : []
+        commandOptions.replacesRank = input.replacesRank
         let committed = try await submit(
-            try await governed(.store(command), by: agentID, caller, at: now), caller, at: now, terms: terms)
+            try await governed(.store(command), by: agentID, caller, at: now), caller, at: now, terms: commandOptions)
         guard case .stored(let id, let version, let isNew) = committed.outcome else {
             return try waiting(committed, .store)
         }
-        // This node has applied the write and all before it, so it also finds what was just stored through another node.
+        // This node has applied the write and all earlier ones, so the lookup also sees recent writes made through
+        // other nodes.
         let needsRow = readsAuthor && !isNew
         let found = await readIfPossible("similar titles", caller, isBrief: true, isHint: !needsRow) {
             (reader) throws(StoreError) -> (similar: [String], author: String?) in
@@ -45,7 +49,7 @@ extension MemoryOperations {
                 title: input.title, namespace: input.namespace, limit: Self.similarTitlesMax + 1)
             return (similar, needsRow ? try reader.memory(id: id)?.metadataObject["agent_id"]?.stringValue : nil)
         }
-        // A new row finds itself. A row that was merged into is named, as in v0.6.3.
+        // A new row matches itself and is filtered out. A row that was merged into stays in the list, as in v0.6.3.
         let others = found.map { Array($0.similar.filter { !isNew || $0 != id }.prefix(Self.similarTitlesMax)) }
         let stored = StoredMemory(
             id: id, version: version, agentID: agentID, isNew: isNew, authorID: isNew ? agentID : found?.author,
@@ -53,7 +57,7 @@ extension MemoryOperations {
         return committed.with(.done(stored))
     }
 
-    /// Stores those that are valid, and names the others.
+    /// Stores the valid inputs in one command, and returns an error message for each input that was not stored.
     public func storeAll(
         _ inputs: [CreateInput], _ caller: Caller
     ) async throws(OperationError) -> Stamped<(created: Int, errors: [String])> {
@@ -62,14 +66,14 @@ extension MemoryOperations {
         var created = 0
         var errors = [String]()
         var commands = [StoreCommand]()
-        var terms = CommandTerms()
+        var commandOptions = CommandTerms()
         for input in inputs {
             if let reason = input.invalidity(at: now) {
                 errors.append("\(input.title): \(reason)")
                 continue
             }
             let id = freshID()
-            if input.setsLife { terms.setLives.append(id) }
+            if input.setsLife { commandOptions.setLives.append(id) }
             commands.append(
                 input.command(
                     id: id, at: now, timeToLive: options.timeToLive,
@@ -77,7 +81,8 @@ extension MemoryOperations {
         }
         if inputs.contains(where: { $0.signature != nil }) { try await requireSignatures(caller) }
         guard !commands.isEmpty else { return Stamped(value: (0, errors)) }
-        let committed = try await submit(.storeBatch(commands), caller, at: now, mayMissQuorum: true, terms: terms)
+        let committed = try await submit(
+            .storeBatch(commands), caller, at: now, mayMissQuorum: true, terms: commandOptions)
         guard case .storedBatch(let outcomes) = committed.outcome else { throw refusal(committed) }
         for (position, outcome) in outcomes.enumerated() {
             if case .stored(let id, _, _) = outcome {
@@ -87,7 +92,8 @@ extension MemoryOperations {
                 }
                 continue
             }
-            // A retry answers with the outcomes of the first time, when other rows may have been past their expiry.
+            // A retry returns the original outcomes. They may not line up with `commands`, because different inputs may
+            // have failed the expiry check then.
             let title = outcomes.count == commands.count ? "\(commands[position].title): " : ""
             errors.append(title + bulkReason(outcome))
         }
@@ -102,8 +108,10 @@ extension MemoryOperations {
         return "internal server error"
     }
 
-    /// The command that lets the policies judge an action. A new cluster has no policies until all its members were
-    /// heard, and takes the plain command. A node that has just joined looks alike, so it catches up first.
+    /// Wraps an action in a command that is checked against namespace policies.
+    ///
+    /// A new cluster has no policies until every member has been heard from, and gets the plain command instead. A node
+    /// that has just joined also sees a low feature level, so it catches up first.
     func governed(
         _ action: GovernedCommand.Action, by agentID: String, _ caller: Caller, at now: Moment
     ) async throws(OperationError) -> Command {
@@ -115,7 +123,7 @@ extension MemoryOperations {
         }
     }
 
-    /// The result of a governed write that was not carried out.
+    /// Returns the pending result of a governed write that was queued for approval. Throws for any other outcome.
     func waiting<Value>(_ committed: Committed, _ action: ActionKind) throws(OperationError) -> Stamped<Governed<Value>>
     {
         switch committed.outcome {

@@ -1,7 +1,7 @@
-// Whoever asks right after a write finds the memory by meaning too. No write waits for its vector, so the question
-// computes those that the leader's backlog has not brought yet.
+// Read-your-writes for semantic queries. Writes do not wait for their vectors, so a query computes any vectors that the
+// leader's background job has not stored yet.
 
-/// An answer that may first want vectors.
+/// A query result that may list texts whose vectors are missing.
 protocol AnswerByMeaning: Sendable {
     var wantedTexts: [String] { get }
 }
@@ -9,50 +9,51 @@ extension RecallResult: AnswerByMeaning {}
 extension NearestResult: AnswerByMeaning {}
 
 extension MemoryOperations {
-    /// A question waits no longer than this for the vectors of what was just written.
+    /// The maximum time that a query spends computing the vectors of recent writes.
     private static let lateLimit = Duration.seconds(2)
-    /// While others write without end, each time of asking may want some more.
+    /// The maximum number of embedding rounds. Under continuous writes, every round may find more missing vectors.
     private static let lateRoundsMax = 4
 
-    /// Runs `body` with the model that answers. If the cluster has switched meanwhile, that model's vectors may have
-    /// been on their way out, so it runs once more with the new one.
-    func withModel<Answer>(
-        _ body: (EmbeddingService?) async throws(OperationError) -> Answer
-    ) async throws(OperationError) -> Answer {
+    /// Runs `body` with the active embedding model. If the cluster switched models in the meantime, the old vectors may
+    /// have been partly deleted, so `body` runs again with the new model.
+    func withModel<Value>(
+        _ body: (EmbeddingService?) async throws(OperationError) -> Value
+    ) async throws(OperationError) -> Value {
         let first = embedding
         do {
-            let answer = try await body(first)
-            if embedding === first { return answer }
+            let result = try await body(first)
+            if embedding === first { return result }
         } catch {
             guard case .noEmbedder = error.reason, embedding !== first else { throw error }
         }
         return try await body(embedding)
     }
 
-    /// Asks by meaning, and again with the vectors that the store lacks.
-    /// - Parameter embedding: has made the vector of the question.
-    func queryByMeaning<Answer: AnswerByMeaning>(
+    /// Runs a semantic query. If the store lacks vectors, computes them and runs the query again.
+    /// - Parameter embedding: The service that produced the query vector.
+    func queryByMeaning<Value: AnswerByMeaning>(
         _ name: String, by embedding: EmbeddingService?, _ caller: Caller,
-        _ body: @escaping @Sendable (StoreReader, LateVectors, Moment) throws(StoreError) -> Answer
-    ) async throws(OperationError) -> Stamped<Answer> {
+        _ body: @escaping @Sendable (StoreReader, LateVectors, Moment) throws(StoreError) -> Value
+    ) async throws(OperationError) -> Stamped<Value> {
         let (stamp, now) = (try await barrier(caller.consistency, caller), now())
-        func ask(_ late: LateVectors) async throws(OperationError) -> Stamped<Answer> {
+        func runQuery(_ late: LateVectors) async throws(OperationError) -> Stamped<Value> {
             try await read(name, caller, after: stamp) { (reader) throws(StoreError) in try body(reader, late, now) }
         }
         var late = LateVectors()
-        guard let embedding else { return try await ask(late) }
+        guard let embedding else { return try await runQuery(late) }
         let deadline = ContinuousClock.now + Self.lateLimit
         late.model = embedding.model.tag
         late.areFinal = false
         for _ in 0..<Self.lateRoundsMax {
-            let answer = try await ask(late)
-            let wanted = answer.value.wantedTexts
-            guard !wanted.isEmpty else { return answer }
+            let result = try await runQuery(late)
+            let wanted = result.value.wantedTexts
+            guard !wanted.isEmpty else { return result }
             late.vectors.merge(await embedding.late(wanted, until: deadline)) { $1 }
-            // Counting would not do, because two memories may hold the same text.
+            // Stop if the deadline left a text unembedded. Comparing counts would not work, because memories can share
+            // a text.
             if wanted.contains(where: { late.vectors[$0] == nil }) { break }
         }
         late.areFinal = true
-        return try await ask(late)
+        return try await runQuery(late)
     }
 }

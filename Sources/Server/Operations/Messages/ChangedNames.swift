@@ -1,13 +1,14 @@
-/// What the stream of changes names after a position, for those who only need to know what to read again.
+/// A summary of the changes after a position in the change stream, for clients that only need to know what to read
+/// again.
 public struct ChangedNames: Sendable {
     public var memoryIDs = Set<String>()
     public var namespaces = Set<String>()
     /// The namespaces whose standard was set or cleared.
     public var standards = Set<String>()
     public var hasRemovals = false
-    /// There were more changes than are kept or looked at, so anything may have changed.
+    /// Whether some changes were no longer retained or exceeded the limit, so that anything may have changed.
     public var isIncomplete = false
-    /// The position to ask from next, on any node.
+    /// The position to pass in the next call. It is valid on every node.
     public var last: Int64
 
     public var isEmpty: Bool { !isIncomplete && memoryIDs.isEmpty && standards.isEmpty }
@@ -28,13 +29,14 @@ public struct ChangedNames: Sendable {
 extension MemoryOperations {
     private static let changesMax = 1_000
 
-    /// - Parameter position: `last` of the answer before; nil begins now.
+    /// Summarizes the changes that are visible to the caller after a position.
+    /// - Parameter position: The `last` value of the previous result. Nil starts from the current position.
     public func changed(after position: Int64?, _ caller: Caller) async throws(OperationError) -> Stamped<ChangedNames>
     {
         try await query("changes", caller) { (reader, _) throws(StoreError) in
             let page = try reader.changes(after: position ?? .max, limit: Self.changesMax)
             var names = ChangedNames(last: page.last)
-            // A position from the future belongs to a store that was replaced.
+            // A position beyond the end of the stream comes from a store that has since been replaced.
             names.isIncomplete = page.hasGap || page.changes.count == Self.changesMax || position ?? 0 > page.last
             for change in page.changes {
                 if let seen = try reader.confined(change) {

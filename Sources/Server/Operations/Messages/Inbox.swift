@@ -1,8 +1,9 @@
-// Messages between agents, and what an agent is given when it starts. A message is a memory, and only a recall by
-// its receiver marks it as read.
+// Messages between agents, and the memories that an agent receives at session start. A message is a memory, and only a
+// recall by its recipient marks it as read.
 
 import JSON
 
+/// The receipt for a message that was stored in an agent's inbox.
 public struct SentMessage: Sendable {
     public var id: String
     public var sender: String
@@ -10,6 +11,7 @@ public struct SentMessage: Sendable {
     public var deliveredAt: String
 }
 
+/// The memories and namespace standards that an agent receives when it starts a session.
 public struct SessionStart: Sendable {
     public var id: String
     public var memories: [Memory]
@@ -17,7 +19,8 @@ public struct SessionStart: Sendable {
 }
 
 extension Caller {
-    /// Clients of v0.6.3 give no name when they recall. They are taken for the owner of the inbox that they ask for.
+    /// Returns the caller's inbox namespace. v0.6.3 clients send no name with a recall, so they are treated as the
+    /// owner of the inbox that they request.
     func ownInbox(naming namespace: String?) -> String? { saidName.map(MessageRow.inbox) ?? namespace ?? asAgent }
 }
 
@@ -27,7 +30,8 @@ extension MemoryOperations {
     private static let sessionDefault = 10
     private static let sessionMax = 50
 
-    /// - Parameter priority: is brought into 1 to 10.
+    /// Sends a message to the inbox of the agent `target`.
+    /// - Parameter priority: Clamped to the range 1 to 10.
     public func notify(
         _ target: String, title: String, payload: String, priority: Int, tier: Tier, _ caller: Caller
     ) async throws(OperationError) -> Stamped<SentMessage> {
@@ -37,13 +41,18 @@ extension MemoryOperations {
         let sender = try agentID(of: caller)
         let now = try await synchronizedNow()
         var input = CreateInput()
-        (input.title, input.content, input.namespace, input.tier) = (title, payload, namespace, tier)
-        (input.tags, input.priority, input.source) = (["_message"], min(max(1, priority), 10), "notify")
+        input.title = title
+        input.content = payload
+        input.namespace = namespace
+        input.tier = tier
+        input.tags = ["_message"]
+        input.priority = min(max(1, priority), 10)
+        input.source = "notify"
         input.metadata = ["message_kind": "notify", "recipient_agent_id": .string(target)]
         let command = input.command(
             id: freshID(), at: now, timeToLive: options.timeToLive, agentID: sender, scope: nil,
             caller)
-        // It goes as a batch of one, because a message never waits for approval.
+        // Submit a batch of one, because batches are never queued for approval and a message must not be.
         let committed = try await submit(.storeBatch([command]), caller, needs: .notify, at: now)
         if case .storedBatch(let outcomes) = committed.outcome, case .denied(let reason)? = outcomes.first {
             throw OperationError(.denied("notify denied by \(reason)"), at: committed.stamp)
@@ -54,7 +63,7 @@ extension MemoryOperations {
         return committed.with(SentMessage(id: id, sender: sender, namespace: namespace, deliveredAt: now.text))
     }
 
-    /// The messages to the caller.
+    /// Returns one page of the caller's messages.
     public func inbox(
         isUnreadOnly: Bool, limit: Int?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(owner: String, namespace: String, messages: Page<Memory>)> {
@@ -63,7 +72,7 @@ extension MemoryOperations {
         var query = ListQuery(namespace: namespace, limit: min(limit ?? Self.inboxDefault, Self.inboxMax))
         query.isUnreadOnly = isUnreadOnly
         return try await pagedQuery("inbox", caller) { [query] (reader, now) throws(StoreError) in
-            // An inbox goes by its owner's name, wherever the owner stands.
+            // An inbox is selected by its owner's id, so the viewing namespace is ignored.
             let selection = try reader.looking(from: nil).select(query, now: now.text).map(MessageRow.asSent)
             return try reader.page(selection, limit: query.limit).map { (owner, namespace, $0) }
         }

@@ -1,19 +1,21 @@
-// Webhook subscriptions, and how far each has been told. Of a secret only its hash leaves this file.
+// Webhook subscriptions and their delivery progress. Secrets are hashed here, and only the hash is passed on.
 
+/// The fields of a new webhook subscription.
 public struct SubscriptionInput: Sendable {
     public var url: String?
-    /// Without `url` it stands for an address that nothing is sent to, with both filters set.
+    /// Used only without `url`. It then creates a subscription that has both filters set and is never delivered.
     public var namespace: String?
-    /// The names of events, separated by commas.
+    /// A comma-separated list of event names.
     public var events = "*"
     public var secret: String?
-    /// An empty filter lets everything pass, like none.
+    /// An empty filter matches everything, the same as nil.
     public var namespaceFilter: String?
     public var agentFilter: String?
 
     public init() {}
 }
 
+/// A subscription as it was stored, with defaults filled in.
 public struct NewSubscription: Sendable {
     public var id: String
     public var url: String
@@ -22,6 +24,7 @@ public struct NewSubscription: Sendable {
     public var createdBy: String
 }
 
+/// The delivery progress of one webhook, including its dead-lettered deliveries.
 public struct WebhookStanding: Sendable {
     public var subscription: Subscription
     public var toldIndex: UInt64
@@ -30,7 +33,7 @@ public struct WebhookStanding: Sendable {
 }
 
 extension MemoryOperations {
-    /// So many deliveries of one subscription are counted or shown.
+    /// The maximum number of deliveries that are counted or listed per subscription.
     private static let deliveriesMax = 1_000
 
     public func subscribe(
@@ -43,7 +46,8 @@ extension MemoryOperations {
         if input.url == nil {
             guard let namespace = input.namespace else { throw .invalid("url or namespace is required") }
             made.url = "\(Subscription.unaddressed)\(agent)/\(namespace)"
-            (made.namespaceFilter, made.agentFilter) = (namespace, made.agentFilter ?? agent)
+            made.namespaceFilter = namespace
+            made.agentFilter = made.agentFilter ?? agent
         }
         try check(made.namespaceFilter.flatMap(Validation.namespace), of: "namespace_filter")
         try check(made.agentFilter.flatMap(Validation.agentID), of: "agent_filter")
@@ -56,13 +60,13 @@ extension MemoryOperations {
             namespaceFilter: made.namespaceFilter, agentFilter: made.agentFilter, caller: agent, agentRowID: freshID(),
             at: now.text)
         let committed = try await submit(.subscribe(command), caller, at: now)
-        guard case .promoted(let kept) = committed.outcome else { throw refusal(committed) }
-        made.id = kept
+        guard case .promoted(let storedID) = committed.outcome else { throw refusal(committed) }
+        made.id = storedID
         return committed.with(made)
     }
 
-    /// Ends the subscription with the id, or else the caller's for the namespace.
-    /// - Returns: its id; nil when there was none.
+    /// Removes the subscription with the given id, or else the caller's subscription to the namespace.
+    /// - Returns: The id of the removed subscription, or nil if none matched.
     public func unsubscribe(
         id: String?, namespace: String?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<String?> {
@@ -87,7 +91,7 @@ extension MemoryOperations {
     {
         try await query("subscriptions", caller) { (reader, _) throws(StoreError) in
             try reader.subscriptions(owner: owner).filter { subscription in
-                // The address of a webhook is often a secret itself.
+                // Non-admin keys see only their own subscriptions, because a webhook URL often contains a secret.
                 guard let permit = caller.permit, !permit.rights.contains(.admin) else { return true }
                 return subscription.createdBy == permit.key.agentID
                     && reader.reaches(subscription.namespaceFilter ?? Grant.everywhere)
@@ -101,20 +105,22 @@ extension MemoryOperations {
             var found: [WebhookStanding] = []
             for subscription in try reader.subscriptions(owner: nil)
             where !subscription.url.hasPrefix(Subscription.unaddressed) {
-                let told = cursors[subscription.id] ?? 0
-                let waiting = try reader.announcements(after: told, limit: Self.deliveriesMax).changes.count { change in
+                let cursor = cursors[subscription.id] ?? 0
+                let waiting = try reader.announcements(after: cursor, limit: Self.deliveriesMax).changes.count {
+                    change in
                     subscription.wants(Subscription.storeEvent, namespace: change.other ?? "", agent: change.agentID)
                 }
                 found.append(
                     WebhookStanding(
-                        subscription: subscription, toldIndex: Change.index(ofNumber: told), waitingCount: waiting,
+                        subscription: subscription, toldIndex: Change.index(ofNumber: cursor), waitingCount: waiting,
                         refused: try reader.parked(of: subscription.id, limit: Self.deliveriesMax)))
             }
             return found
         }
     }
 
-    /// Has one delivery sent again, or all that the subscriber refused, and returns their number.
+    /// Schedules one delivery to be resent, or all dead-lettered deliveries if `delivery` is nil. Returns how many were
+    /// scheduled.
     public func resend(to id: String, delivery: Int64?, _ caller: Caller) async throws(OperationError) -> Stamped<Int> {
         let refused = try await query("resend", caller, needs: .admin) { (reader, _) throws(StoreError) -> [Int64]? in
             guard try reader.subscriptions(owner: nil).contains(where: { $0.id == id }) else { return nil }

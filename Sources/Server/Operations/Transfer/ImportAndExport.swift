@@ -1,22 +1,24 @@
-// Taking all memories out, and taking rows in with their own ids and times.
+// Export of the whole store, and import of rows with their original ids and timestamps.
 
+/// The exported contents of the store, from one snapshot.
 public struct Export: Sendable {
-    /// The form of v0.6.3, with memories and links alone, counts as 1.
+    /// The version of the export format. Version 1 is the format of v0.6.3, which has only memories and links.
     public static let formatVersion = 2
 
     public var at: String
     public var count: Int
     public var memories: Rows<Memory>
-    /// Links and everything else, by the name of their list.
+    /// Links and all other exported rows, keyed by list name.
     public var lists: [String: Rows<ExportedRow>] = [:]
 }
 
-/// The rows of one import. Each is checked as it is added: one that does not pass is named, and holds up no other.
+/// The rows of one import request. Each row is validated when added. An invalid row is reported in `errors` and does
+/// not affect the others.
 public struct ImportBatch: Sendable {
     public static let memoriesMax = 1_000
     public static let linksMax = 10_000
 
-    /// A surface adds here what it could not even decode.
+    /// One message per rejected row. Interfaces append their own decoding errors.
     public var errors: [String] = []
     fileprivate var rows = ImportCommand(at: "")
     fileprivate var rest = MovedRows()
@@ -24,7 +26,8 @@ public struct ImportBatch: Sendable {
     fileprivate var signedLinks: [SignedLinkCommand] = []
     private let allowsAnySource: Bool
 
-    /// - Parameter allowsAnySource: a database of v0.6.3 has sources that its own API refuses.
+    /// - Parameter allowsAnySource: Accept any `source` value. A v0.6.3 database contains sources that its own API
+    ///   rejects.
     public init(allowsAnySource: Bool) { self.allowsAnySource = allowsAnySource }
 
     public mutating func add(_ memory: Memory) {
@@ -42,20 +45,22 @@ public struct ImportBatch: Sendable {
         rows.archived.append(ImportedArchive(memory: memory, archivedAt: archivedAt, reason: reason))
     }
 
+    /// The list of an export that a link belongs to.
     public enum LinkList: Sendable { case live, archived, history }
 
-    /// Times that are no times and names that name nobody are left out, because the link is worth more than they are.
+    /// Adds a link. Invalid timestamps and an overlong observer id are dropped, so that the link itself is still
+    /// imported.
     public mutating func add(_ link: ImportedLink, to list: LinkList = .live) {
         guard passes("link \(link.key.sourceID) -> \(link.key.targetID)", Validation.link(link.key)) else { return }
         func time(_ text: String?) -> String? { text.flatMap { Validation.timestamp($0, "") == nil ? $0 : nil } }
-        let kept = ImportedLink(
+        let sanitized = ImportedLink(
             key: link.key, createdAt: time(link.createdAt), validFrom: time(link.validFrom),
             validUntil: time(link.validUntil),
             observedBy: link.observedBy.flatMap { $0.utf8.count <= Validation.agentIDBytesMax ? $0 : nil })
         switch list {
-        case .live: rows.links.append(kept)
-        case .archived: rest.archivedLinks.append(kept)
-        case .history: rest.linkHistory.append(kept)
+        case .live: rows.links.append(sanitized)
+        case .archived: rest.archivedLinks.append(sanitized)
+        case .history: rest.linkHistory.append(sanitized)
         }
     }
 
@@ -63,7 +68,8 @@ public struct ImportBatch: Sendable {
         if passes("alias of \(alias.entityID)", Validation.alias(alias)) { rows.aliases.append(alias) }
     }
 
-    /// - Parameter steward: who set its policy.
+    /// Adds a namespace standard.
+    /// - Parameter steward: The agent that set the standard's policy.
     public mutating func add(_ standard: ImportedStandard, steward: String? = nil) {
         let problem = Validation.timestamp(standard.updatedAt, "updated_at") ?? steward.flatMap(Validation.agentID)
         guard passes("standard of \(standard.namespace)", Validation.standard(standard), problem) else { return }
@@ -72,14 +78,15 @@ public struct ImportBatch: Sendable {
     }
 
     public mutating func addSetLife(of id: String, end: String) {
-        if passes("life of \(id)", Validation.id(id), Validation.timestamp(end, "expires_at")) {
+        if passes("expiry of \(id)", Validation.id(id), Validation.timestamp(end, "expires_at")) {
             rest.setLives.append(MovedRows.Pair(id, end))
         }
     }
 
     public mutating func add(_ request: MovedRows.Request) { rest.requests.append(request) }
 
-    /// Its address is checked like that of a new one. Its events are not, because earlier builds took any name.
+    /// Adds a subscription. Its URL is validated like a new one. Its event names are not, because older builds accepted
+    /// any name.
     public mutating func add(_ subscription: SubscribeCommand) {
         let isAddressed = !subscription.url.hasPrefix(Subscription.unaddressed)
         guard
@@ -114,19 +121,22 @@ public struct ImportBatch: Sendable {
     }
 }
 
+/// The counts and errors of one import request.
 public struct ImportResult: Sendable {
-    /// As v0.6.3 counts: the memories that are here now as the import has them.
+    /// The number of memories that now match the import, whether created, replaced or unchanged. v0.6.3 counts the same
+    /// way.
     public var imported: Int
     public var links: Int
     public var errors: [String]
-    /// Rows of later batches have to name the memory that is left.
+    /// The memories that were merged into existing ones. Later batches must refer to the surviving ids.
     public var merged: [MergedID]
-    /// nil while a member runs a build that does not tell these apart.
+    /// The detailed counts. Nil while a member runs a build that does not report them.
     public var details: MergeReport?
 }
 
 extension MemoryOperations {
-    /// One state of the store, of any size. Subscriptions hold signing keys, so only an administrator gets them.
+    /// Exports one snapshot of the store, of any size. Subscriptions contain signing keys, so they are exported only to
+    /// administrators.
     public func export(_ caller: Caller) async throws(OperationError) -> Stamped<Export> {
         try await pagedQuery("export", caller) { (reader, now) throws(StoreError) in
             let selection = try reader.selectLive(now: now.text)
@@ -140,7 +150,8 @@ extension MemoryOperations {
             for (name, cursor) in cursors where isLoaded {
                 let (rows, rest) = try cursor.next(reader, bytesLeft)
                 export.lists[name] = .loaded(rows)
-                (isLoaded, bytesLeft) = (rest == nil, bytesLeft - rows.weightBytes)
+                isLoaded = rest == nil
+                bytesLeft = bytesLeft - rows.weightBytes
             }
             if isLoaded { return export }
             guard let state = try reader.pin() else { return nil }
@@ -150,7 +161,7 @@ extension MemoryOperations {
         }
     }
 
-    /// Takes the batch in with one command.
+    /// Imports the batch in a single command.
     public func importRows(
         _ batch: ImportBatch, rule: ConflictRule, _ caller: Caller
     ) async throws(OperationError) -> Stamped<ImportResult> {

@@ -1,5 +1,5 @@
-/// What a peer tells in one request, and the commands that it becomes. An invalid item is skipped and counted; what a
-/// valid one does is decided in apply.
+/// The contents of one sync push from a peer. Invalid items are skipped and counted, and apply decides the effect of
+/// the valid ones.
 public struct PeerPush: Sendable {
     static let itemsMax = 1_000
 
@@ -10,25 +10,25 @@ public struct PeerPush: Sendable {
     public var archives: [String] = []
     public var restores: [String] = []
     public var links: [LinkKey] = []
-    /// An element is nil where the action could not be carried out here.
+    /// The pending actions. An element is nil if its action could not be executed in this store.
     public var pendings: [PushedPending?] = []
     public var decisions: [(id: String, isApproval: Bool, decider: String)] = []
     public var standards: [ImportedStandard] = []
     public var clears: [String] = []
-    // What v0.6.3 has no words for, and passes over.
+    // The remaining fields are Mneme extensions, which v0.6.3 ignores.
     public var unlinks: [LinkKey] = []
     public var ends: [InvalidateCommand] = []
     public var aliases: [ImportedAlias] = []
-    /// Identifies the sender if it is a Mneme store. The times count only with it.
+    /// Identifies the sender if it is a Mneme store. `removalTimes` and `revivalTimes` are ignored without it.
     public var storeID: String?
     public var removalTimes: [PresenceTime] = []
     public var revivalTimes: [PresenceTime] = []
 
     public init(sender: String) { self.sender = sender }
 
-    /// - Returns: the first list that has too many items, in the order of the contract; links have no cap.
+    /// The name of the first list with too many items, in the order that v0.6.3 checks them. Links are not limited.
     var tooLongField: String? {
-        // Without the type, the compiler takes a minute to infer it.
+        // Without the explicit type, type inference takes a minute.
         let counts: [(String, Int)] = [
             ("memories", memories.count), ("deletions", deletions.count), ("archives", archives.count),
             ("restores", restores.count), ("pendings", pendings.count), ("pending_decisions", decisions.count),
@@ -41,13 +41,13 @@ public struct PeerPush: Sendable {
 }
 
 extension PeerPush {
-    /// Everything valid as commands, and how many items were not.
+    /// Converts the valid items into commands, and counts the skipped items.
     ///
-    /// A pending action is numbered by the index of its entry, so each takes a command of its own; what comes behind them in
-    /// the order of the contract goes with the last.
+    /// A pending action is numbered by its log index, so each needs its own command. Items that v0.6.3 processes after
+    /// pending actions go into the last command.
     /// - Parameters:
-    ///   - receiver: under which name the sender's clock is kept.
-    ///   - freshID: gives an id for what an approved action makes.
+    ///   - receiver: The name under which the sender's sync clock is stored.
+    ///   - freshID: Generates the id for a memory that an approved action creates.
     func commands(receiver: String, at: String, freshID: () -> String) -> (commands: [PushCommand], skipped: Int) {
         var skipped = 0
         func valid<Item>(_ items: [Item], _ reason: (Item) -> String?) -> [Item] {
@@ -96,7 +96,7 @@ extension PeerPush {
             Validation.link($0.key) ?? Validation.timestamp($0.validUntil, "valid_until")
         }
         commands[last].aliases = valid(aliases, Validation.alias)
-        for place in commands.indices { commands[place].storeID = storeID }
+        for index in commands.indices { commands[index].storeID = storeID }
         return (commands, skipped)
     }
 }

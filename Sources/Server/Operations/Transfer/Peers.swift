@@ -1,6 +1,6 @@
-// What stores of v0.6.3 tell this one and ask of it, and what people see of them.
+// The server side of the v0.6.3 sync protocol, and the status of federation peers.
 
-/// What this node knows about its peers apart from the log.
+/// This node's federation settings and peer health, which are not stored in the log.
 public struct PeerFacts: Sendable {
     public var quorumWrites: Int
     var health: PeerHealth
@@ -14,20 +14,21 @@ public struct PeerFacts: Sendable {
     }
 }
 
+/// The replication status of one federation peer.
 public struct PeerView: Sendable {
     public var peer: Peer
-    /// The number of changes that it has not been told.
+    /// The number of changes not yet pushed to the peer.
     public var owed: Int
-    /// The time since it last took something, while it is owed something.
+    /// The time since the peer last acknowledged a push. Zero if it has no backlog.
     public var lagSeconds: Int64?
-    /// Only the leader knows how it answers.
+    /// The peer's push and pull counters, which only the leader has.
     public var record: PeerHealth.Record?
 }
 
 extension MemoryOperations {
     private static let sinceDefault = 500
-    /// Merges what a peer tells. The caller's idempotency key never counts: peers send the memory's id as their key, with
-    /// each change of it.
+    /// Merges the changes that a peer pushed. The idempotency key is ignored, because peers send the memory's id as the
+    /// key for every change to that memory.
     public func take(
         _ push: PeerPush, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(report: PushReport, receiver: String)> {
@@ -55,13 +56,15 @@ extension MemoryOperations {
         for command in commands where !push.isDryRun {
             let committed = try await submit(.push(command), caller.withoutIdempotency, needs: .sync, at: now)
             guard case .pushed(let part) = committed.outcome else { throw refusal(committed) }
-            (report, stamp) = (report + part, committed.stamp)
+            report = report + part
+            stamp = committed.stamp
         }
         return Stamped(value: (report, claimed ?? FreshID.anonymous(options.random())), stamp: stamp)
     }
 
-    /// The memories that were changed after a time, oldest first.
-    /// - Parameter afterID: reads on among rows of one time. With nil, a page ends only between two times.
+    /// Returns the memories that changed after `since`, oldest first.
+    /// - Parameter afterID: Continues after this id among rows with the same timestamp. If nil, a page never splits
+    ///   rows with the same timestamp.
     public func changedMemories(
         since: String?, afterID: String?, limit: Int?, _ caller: Caller
     ) async throws(OperationError) -> Stamped<(memories: [Memory], limit: Int, revivals: [PresenceTime])> {
@@ -77,26 +80,27 @@ extension MemoryOperations {
     }
 
     private static func refusePosition(_ caller: Caller) throws(OperationError) {
-        if caller.asAgent != nil { throw .invalid("as_agent cannot be used here: stores sync all that they have") }
+        if caller.asAgent != nil { throw .invalid("as_agent cannot be used here: sync always covers the whole store") }
     }
 
-    /// It is empty without peers, and when the store does not answer.
+    /// Returns the status of each peer. The result is empty if there are no peers or the read fails.
     public func peerViews(_ caller: Caller) async -> [PeerView] {
         guard let peers else { return [] }
         let (records, now) = (peers.health.all, now())
         return await readIfPossible("peers", caller) { (reader) throws(StoreError) in
             try reader.peers().map { (peer) throws(StoreError) in
-                let owed = try reader.changeCount(after: peer.acked)
+                let backlog = try reader.changeCount(after: peer.acked)
                 let lag = Timestamp.parse(peer.ackedAt ?? peer.addedAt).map {
                     max(0, (now.nanoseconds - $0) / 1_000_000_000)
                 }
-                return PeerView(peer: peer, owed: owed, lagSeconds: owed > 0 ? lag : 0, record: records[peer.address])
+                return PeerView(
+                    peer: peer, owed: backlog, lagSeconds: backlog > 0 ? lag : 0, record: records[peer.address])
             }
         } ?? []
     }
 
-    /// Forgets how far a peer has been told. An old address leaves the list; one that is still a peer is told everything
-    /// again, also what was deleted.
+    /// Deletes a peer's replication offset. An address that is no longer configured disappears from the list. A
+    /// configured peer is sent everything again, including deletions.
     public func forgetPeer(address: String, _ caller: Caller) async throws(OperationError) -> Stamped<Void> {
         try caller.require(.admin)
         let known = try await read("peers", caller) { (reader) throws(StoreError) in try reader.peers() }
@@ -108,7 +112,7 @@ extension MemoryOperations {
 }
 
 extension PushCommand {
-    /// In a dry run every valid item of v0.6.3's kinds counts as one that would change nothing.
+    /// The number of items that a dry run reports as no-ops: all valid items of the kinds that v0.6.3 supports.
     fileprivate var dryRunCount: Int {
         [
             memories.count, deletions.count, archives.count, restores.count, links.count, pending == nil ? 0 : 1,

@@ -1,9 +1,9 @@
 import JSON
 import StateMachine
 
-/// Checks of what is not a memory alone: links, agents, merges, whole rows.
+/// Validation of links, agents, subscriptions, consolidations and imported rows.
 ///
-/// Like the rest of `Validation`, these checks accept or refuse a value and never change it.
+/// Like the rest of `Validation`, these functions return an error message or nil, and never modify a value.
 extension Validation {
     public static let relations = ["related_to", "supersedes", "contradicts", "derived_from"]
     public static let relationBytesMax = 64
@@ -12,7 +12,7 @@ extension Validation {
     public static let aliasesMax = 1_000
     public static let archiveReasonBytesMax = 1_024
     static let eventsBytesMax = 1_024
-    /// The names that v0.6.3 declares. Like it, this server sends only the first.
+    /// The event names that v0.6.3 declares. Like v0.6.3, this server sends only the first.
     private static let knownEvents = [Subscription.storeEvent, "memory_delete", "memory_promote", "*"]
 
     public static func relation(_ relation: String) -> String? {
@@ -29,10 +29,12 @@ extension Validation {
         return nil
     }
 
-    /// - Parameter text: as `BodyFields.optionalTime` gives it: what can be read has the stored form already.
+    /// Validates a timestamp.
+    /// - Parameter text: A value from `BodyFields.storedTime`, which has already normalized any time that it could
+    ///   parse.
     public static func timestamp(_ text: String, _ field: String) -> String? {
         guard text.utf8.count <= WrittenTime.bytesMax, Timestamp.instant(text) != nil else {
-            return "\(field) is not valid RFC3339: '\(shortened(text))' (write \(WrittenTime.forms))"
+            return "\(field) is not valid RFC3339: '\(shortened(text))' (use \(WrittenTime.forms))"
         }
         return nil
     }
@@ -94,19 +96,19 @@ extension Validation {
     public static func consolidation(_ ids: [String], title: String, summary: String, namespace: String) -> String? {
         if ids.count < 2 { return "need at least 2 memory IDs" }
         if ids.count > consolidationMax { return "cannot consolidate more than \(consolidationMax) memories" }
-        for (place, id) in ids.enumerated() {
+        for (index, id) in ids.enumerated() {
             if let reason = Validation.id(id) { return reason }
-            if ids[..<place].contains(where: { $0.utf8.elementsEqual(id.utf8) }) { return "duplicate memory ID: \(id)" }
+            if ids[..<index].contains(where: { $0.utf8.elementsEqual(id.utf8) }) { return "duplicate memory ID: \(id)" }
         }
         if let reason = Validation.title(title) { return reason }
         if let reason = content(summary) { return reason }
         return Validation.namespace(namespace)
     }
 
-    /// A row that comes with its own times and counts.
+    /// Validates an imported or synced row, including its timestamps and access count.
     ///
-    /// - Parameter allowsAnySource: rows of v0.6.3's own miners and curators name sources that its API refuses.
-    ///   Such a row was in a store, where merges may also have given it more tags and metadata than a request can.
+    /// - Parameter allowsAnySource: Accept any source, because the miners and curators of v0.6.3 write sources that its
+    ///   API rejects. Also raises the tag and metadata limits, which merges in the original store may have exceeded.
     public static func whole(_ memory: Memory, allowsAnySource: Bool = false) -> String? {
         if let reason = id(memory.id) { return reason }
         if let reason = title(memory.title) { return reason }

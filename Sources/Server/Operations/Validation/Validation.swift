@@ -1,10 +1,10 @@
 import JSON
 import StateMachine
 
-/// What a memory's fields may hold, with the error texts of the contract.
+/// Validates the fields of a memory, using the error messages of v0.6.3.
 ///
-/// The checks never change a value and do not depend on where it came from. So a title is measured without the blanks
-/// around it, but stored with them.
+/// Validation never modifies a value and does not depend on its origin. For example, a title is measured without
+/// surrounding whitespace, but that whitespace is not removed here.
 public enum Validation {
     public static let titleCharactersMax = 512
     public static let contentBytesMax = 65_536
@@ -18,7 +18,7 @@ public enum Validation {
     public static let idBytesMax = 128
     public static let agentIDBytesMax = 128
     public static let ttlSecondsMax: Int64 = 31_536_000
-    /// Titles, namespaces and tags are measured after trimming; this bounds them, blanks included, as they are stored.
+    /// The limit on the untrimmed size of a title, namespace or tag. Their other limits apply after trimming.
     public static let untrimmedBytesMax = 65_536
 
     public static let sources = [
@@ -26,7 +26,7 @@ public enum Validation {
     ]
     public static let scopes = ["private", "team", "unit", "org", "collective"]
 
-    // Each check returns the error text, or nil when the value is fine.
+    // Each function returns an error message, or nil if the value is valid.
 
     public static func title(_ title: String) -> String? {
         let characters = trimmed(title).unicodeScalars.count
@@ -100,9 +100,10 @@ public enum Validation {
         return "confidence must be between 0.0 and 1.0 (got \(shown))"
     }
 
+    /// Validates an expiry time.
     /// - Parameters:
-    ///   - text: as `BodyFields.optionalTime` gives it.
-    ///   - nowNanoseconds: refuses instants before it; nil accepts the past.
+    ///   - text: A value from `BodyFields.storedTime`.
+    ///   - nowNanoseconds: Earlier times are rejected. Nil allows times in the past.
     public static func expiresAt(_ text: String, nowNanoseconds: Int64?) -> String? {
         if let reason = timestamp(text, "expires_at") { return reason }
         if let nowNanoseconds, let instant = Timestamp.parse(text), instant < nowNanoseconds {
@@ -155,19 +156,19 @@ public enum Validation {
         return "invalid scope '\(shortened(scope))': must be one of \(scopes.joined(separator: ", "))"
     }
 
-    // MARK: text
+    // MARK: Text helpers
 
     public static func isBlank(_ text: String) -> Bool { text.unicodeScalars.allSatisfy { $0.properties.isWhitespace } }
 
     public static func trimmed(_ text: String) -> Substring { Substring(WrittenText.trimmed(text)) }
 
-    /// Which character a name cannot have, and where.
+    /// Returns a message suffix that names the first control character and its position, or an empty string.
     private static func place(in name: String) -> String {
         WrittenText.controlCharacter(in: name).map { ": \($0)" } ?? ""
     }
 
-    /// In a name: Unicode category Cc except line feed and tab: U+0000…1F and U+007F…9F, of which the upper half is
-    /// C2 80…9F.
+    /// Returns whether a name contains a control character other than line feed or tab. These are Unicode category Cc:
+    /// U+0000…1F and U+007F…9F, where U+0080…9F is C2 80…9F in UTF-8.
     public static func hasControl(_ text: some StringProtocol) -> Bool {
         text.utf8.withContiguousStorageIfAvailable { hasControl(bytes: $0) } ?? hasControl(bytes: Array(text.utf8))
     }
@@ -183,13 +184,13 @@ public enum Validation {
         return false
     }
 
-    /// Messages repeat what was sent, but not all of it.
+    /// Truncates client input to 128 characters, for quoting in an error message.
     public static func shortened(_ text: String) -> String {
         if text.unicodeScalars.count <= 128 { return text }
         return String(String.UnicodeScalarView(text.unicodeScalars.prefix(128))) + "…"
     }
 
-    /// Levels of nesting, the value itself counting 1 when it is a container; stops counting at `limit`.
+    /// Returns the nesting depth, up to `limit`. A scalar has depth 0 and a flat container has depth 1.
     private static func depth(_ value: JSONValue, limit: Int) -> Int {
         guard limit > 0 else { return 0 }
         switch value {

@@ -1,11 +1,11 @@
-/// Which addresses a webhook may have.
+/// Validates webhook URLs to prevent requests to private networks (SSRF).
 ///
-/// The rule is that of the contract, and closes two gaps of v0.6.3: user names in the address, and IPv6 forms of IPv4
-/// addresses. Names are not looked up here; whoever delivers checks what a name stands for.
+/// The rules are those of v0.6.3, with two gaps closed: user names in the URL, and IPv6 forms of IPv4 addresses. Host
+/// names are not resolved here. The delivery code checks the resolved addresses with `refusal(of:allowsLoopback:)`.
 public enum WebhookURL {
     public static let bytesMax = 2_048
 
-    /// - Returns: what is wrong; nil when it may be used.
+    /// Returns why the URL is not allowed, or nil if it is.
     public static func problem(_ url: String) -> String? {
         if url.utf8.count > bytesMax { return "url exceeds max length of \(bytesMax) bytes" }
         if url.utf8.contains(where: { $0 <= 0x20 || $0 >= 0x7F || $0 == UInt8(ascii: "\\") }) {
@@ -15,7 +15,7 @@ public enum WebhookURL {
         let scheme = url[..<mark.lowerBound].lowercased()
         guard scheme == "http" || scheme == "https" else { return "url must have the scheme http or https" }
         let authority = url[mark.upperBound...].prefix { $0 != "/" && $0 != "?" && $0 != "#" }
-        if authority.contains("@") { return "url must not hold a user name" }
+        if authority.contains("@") { return "url must not contain a user name" }
         guard let host = host(of: authority) else { return "url has no valid host" }
         switch kind(of: host) {
         case .loopback: return nil
@@ -25,21 +25,21 @@ public enum WebhookURL {
         }
     }
 
-    /// The parts of an address that `problem` lets pass.
+    /// Splits a URL that `problem` has accepted into its components.
     public static func parts(_ url: String) -> (isTLS: Bool, host: String, port: Int?, path: String)? {
         guard let mark = url.range(of: "://") else { return nil }
         let rest = url[mark.upperBound...]
         let authority = rest.prefix { $0 != "/" && $0 != "?" && $0 != "#" }
         guard let host = host(of: authority) else { return nil }
-        // Inside brackets colons belong to the address.
-        let behindHost = authority[(authority.lastIndex(of: "]") ?? authority.startIndex)...]
-        let port = behindHost.lastIndex(of: ":").flatMap { Int(behindHost[behindHost.index(after: $0)...]) }
+        // Colons inside brackets belong to an IPv6 address.
+        let afterHost = authority[(authority.lastIndex(of: "]") ?? authority.startIndex)...]
+        let port = afterHost.lastIndex(of: ":").flatMap { Int(afterHost[afterHost.index(after: $0)...]) }
         var path = rest[authority.endIndex...].prefix { $0 != "#" }
         if path.first != "/" { path = "/" + path }
         return (url[..<mark.lowerBound].lowercased() == "https", host, port, String(path))
     }
 
-    /// Why a resolved address (4 or 16 bytes) must not be connected to; nil when it may.
+    /// Returns why connecting to a resolved address (4 or 16 bytes) is forbidden, or nil if it is allowed.
     public static func refusal(of address: [UInt8], allowsLoopback: Bool) -> String? {
         switch address.count == 4 ? kind(ofIPv4: address) : kind(ofIPv6Bytes: address) {
         case .loopback: allowsLoopback ? nil : "loopback"
@@ -64,7 +64,7 @@ public enum WebhookURL {
         let rest = authority[name.endIndex...]
         guard rest.isEmpty || isPort(rest), !name.isEmpty else { return nil }
         var host = name.lowercased()
-        // A name with a dot at its end is the same name.
+        // A trailing dot does not change the host name.
         if host.hasSuffix(".") { host.removeLast() }
         return host.isEmpty ? nil : host
     }
@@ -78,7 +78,7 @@ public enum WebhookURL {
         if host == "localhost" || host == "localhost.localdomain" { return .loopback }
         if host.hasPrefix("[") { return kind(ofIPv6: String(host.dropFirst().dropLast())) }
         if let address = IPAddress.v4(host) { return kind(ofIPv4: address) }
-        // Numbers in other forms (octal, one number for all) reach the same machines by another spelling.
+        // Reject other numeric forms (octal, hexadecimal, a single integer), which could disguise a private address.
         if let last = host.split(separator: ".").last, last.allSatisfy(\.isNumber) || last.hasPrefix("0x") {
             return .refused("numeric, non-dotted")
         }
@@ -95,7 +95,7 @@ public enum WebhookURL {
         case (192, 0) where address[2] == 2: .refused("test network")
         case (198, 51) where address[2] == 100: .refused("test network")
         case (203, 0) where address[2] == 113: .refused("test network")
-        // Protocol assignments, and the relays that 6to4 had.
+        // IETF protocol assignments and the deprecated 6to4 relay range.
         case (192, 0) where address[2] == 0: .refused("reserved")
         case (192, 88) where address[2] == 99: .refused("reserved")
         case (224...239, _): .refused("multicast")
@@ -111,7 +111,7 @@ public enum WebhookURL {
 
     private static func kind(ofIPv6Bytes address: [UInt8]) -> Kind {
         let last = Array(address.suffix(4))
-        // The last four bytes of all of these are an IPv4 address, or stand for one to some systems.
+        // In these ranges the last four bytes are an IPv4 address, or some systems treat them as one.
         switch (address.prefix(8).allSatisfy { $0 == 0 }, Array(address[8..<12])) {
         case (true, [0, 0, 0, 0]):
             return last == [0, 0, 0, 1]
@@ -120,7 +120,7 @@ public enum WebhookURL {
         case (true, [0xFF, 0xFF, 0, 0]): return .refused("IPv4-translated")
         default: break
         }
-        // NAT64 and 6to4 carry an IPv4 address inside; NAT64 beyond its first /96 has it in other places.
+        // NAT64 and 6to4 addresses embed an IPv4 address. Outside the well-known NAT64 /96 prefix, its position varies.
         if address.starts(with: [0x00, 0x64, 0xFF, 0x9B]) {
             return address[4..<12].allSatisfy { $0 == 0 } ? kind(ofIPv4: last) : .refused("locally translated")
         }
@@ -133,20 +133,21 @@ public enum WebhookURL {
         if address.starts(with: [0x20, 0x01, 0x0D, 0xB8]) || (address.starts(with: [0x3F, 0xFF]) && address[2] < 0x10) {
             return .refused("test network")
         }
-        // Only 2000::/3 is given out, and of it 2001::/23 to protocols: Teredo, which hides an IPv4 address, benchmarks.
+        // Only 2000::/3 is allocated. Within it, 2001::/23 is reserved for protocols such as benchmarking and Teredo,
+        // which embeds an IPv4 address.
         let isAssigned = address[0] & 0xE0 == 0x20 && !(address.starts(with: [0x20, 0x01]) && address[2] < 0x02)
         return isAssigned ? .outside : .refused("reserved")
     }
 }
 
-/// Literal addresses, strictly.
+/// Strict parsers for IP address literals. Each returns the address bytes, or nil if the text is invalid.
 public enum IPAddress {
     public static func v4(_ text: String) -> [UInt8]? {
         let parts = text.split(separator: ".", omittingEmptySubsequences: false)
         guard parts.count == 4 else { return nil }
         var bytes: [UInt8] = []
         for part in parts {
-            // A leading zero means octal to some resolvers.
+            // Reject leading zeros, which some resolvers read as octal.
             guard !part.isEmpty, part.count <= 3, part.count == 1 || part.first != "0",
                 part.utf8.allSatisfy({ (0x30...0x39).contains($0) }), let byte = UInt8(part)
             else { return nil }
@@ -168,8 +169,8 @@ public enum IPAddress {
         if text.isEmpty { return [] }
         var bytes: [UInt8] = []
         let parts = text.split(separator: ":", omittingEmptySubsequences: false)
-        for (place, part) in parts.enumerated() {
-            if place == parts.count - 1, part.contains(".") {
+        for (index, part) in parts.enumerated() {
+            if index == parts.count - 1, part.contains(".") {
                 guard let tail = v4(String(part)) else { return nil }
                 bytes += tail
                 continue
@@ -184,7 +185,7 @@ public enum IPAddress {
 }
 
 extension String {
-    /// Without Foundation.
+    /// Replaces the Foundation method of the same name, which this module does not import.
     fileprivate func components(separatedBy separator: String) -> [String] {
         var found: [String] = []
         var rest = self[...]
