@@ -1,26 +1,26 @@
 import APICodec
-/// Where a page of a list ended, for the request of the next one: opaque to clients, and free of offsets, which skip or
-/// repeat rows when others write in between.
-///
-/// Its text is the keys of the last row as a JSON array, in hexadecimal. A cursor comes back from outside, so it is
-/// never trusted.
 import JSON
 import Operations
 
+/// An opaque pagination cursor that marks where a page ended.
+///
+/// It holds the sort keys of the last row, as a hex-encoded JSON array. Unlike an offset, it does not skip or repeat
+/// rows when writes happen between requests. Cursors come from clients and are always validated.
 struct PageCursor: Hashable {
     var keys: [JSONValue]
 
-    /// nil when the parameter is absent; `.some(nil)` for the first page, which an empty text asks for.
+    /// Parses the `cursor` parameter. Returns nil if it is absent, and `.some(nil)` if it is empty, which requests the
+    /// first page.
     static func read(_ parameters: QueryParameters) throws(APIFailure) -> PageCursor?? {
         guard let text = try parameters.text("cursor") else { return nil }
         if text.isEmpty { return .some(nil) }
         if try parameters.text("offset") != nil { throw .bad("cursor and offset cannot be combined") }
-        guard let bytes = decoded(text) else { throw .bad("cursor is not one that this server gave out") }
+        guard let bytes = decoded(text) else { throw .bad("cursor was not issued by this server") }
         do {
             guard let keys = try JSONValue.parse(bytes).arrayValue, keys.count <= 4 else { throw APIFailure.bad("") }
             return .some(PageCursor(keys: keys))
         } catch {
-            throw .bad("cursor is not one that this server gave out")
+            throw .bad("cursor was not issued by this server")
         }
     }
 
@@ -30,15 +30,15 @@ struct PageCursor: Hashable {
         let digits = Array(text.utf8)
         guard digits.count % 2 == 0, digits.count <= 2_048 else { return nil }
         var bytes: [UInt8] = []
-        for place in stride(from: 0, to: digits.count, by: 2) {
-            guard let high = ASCII.hexadecimalDigit(digits[place]), let low = ASCII.hexadecimalDigit(digits[place + 1])
+        for index in stride(from: 0, to: digits.count, by: 2) {
+            guard let high = ASCII.hexadecimalDigit(digits[index]), let low = ASCII.hexadecimalDigit(digits[index + 1])
             else { return nil }
             bytes.append(high << 4 | low)
         }
         return bytes
     }
 
-    // MARK: the lists
+    // MARK: Cursors for each list
 
     init(keys: [JSONValue]) { self.keys = keys }
 
@@ -51,17 +51,19 @@ struct PageCursor: Hashable {
     func memoryPosition() throws(APIFailure) -> ListPosition {
         guard keys.count == 3, let priority = keys[0].integerValue, let updatedAt = keys[1].stringValue,
             let id = keys[2].stringValue
-        else { throw .bad("cursor is of another list") }
+        else { throw .bad("cursor belongs to a different list") }
         return ListPosition(priority: priority, updatedAt: updatedAt, id: id)
     }
     func archivePosition() throws(APIFailure) -> (archivedAt: String, id: String) {
         guard keys.count == 2, let at = keys[0].stringValue, let id = keys[1].stringValue else {
-            throw .bad("cursor is of another list")
+            throw .bad("cursor belongs to a different list")
         }
         return (at, id)
     }
     func pendingPosition() throws(APIFailure) -> Int64 {
-        guard keys.count == 1, let number = keys[0].integerValue else { throw .bad("cursor is of another list") }
+        guard keys.count == 1, let number = keys[0].integerValue else {
+            throw .bad("cursor belongs to a different list")
+        }
         return Int64(number)
     }
 }

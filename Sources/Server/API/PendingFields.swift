@@ -1,28 +1,28 @@
 import APICodec
-/// A pending action as v0.6.3 sends it, and the command that carries it out once it is approved.
-///
-/// An action that could not be carried out here is refused on arrival. Otherwise its approval would fail long after its
-/// sender is gone.
 import JSON
 import Operations
 
+/// Decodes a pending action in v0.6.3 format, and builds the command that executes it once approved.
+///
+/// An action that could not be executed here is rejected on arrival. Otherwise it would fail only on approval, long
+/// after the sender's request has ended.
 enum PendingFields {
-    /// - Throws: 422 naming the field that is missing or of the wrong type.
+    /// Checks the presence and types of the fields. Throws a 422 failure that names the first invalid one.
     static func check(_ fields: BodyFields) throws(APIFailure) {
         for field in ["id", "action_type", "namespace", "requested_by", "requested_at", "status"] {
             _ = try fields.requiredText(field)
         }
         guard fields.value("payload") != nil else { throw fields.missing("payload") }
         for field in ["memory_id", "decided_by", "decided_at"] { _ = try fields.optionalText(field) }
-        for (place, vote) in try fields.elements("approvals", isRequired: false).enumerated() {
-            let vote = try BodyFields(vote, place: "approvals[\(place)]")
+        for (index, vote) in try fields.elements("approvals", isRequired: false).enumerated() {
+            let vote = try BodyFields(vote, place: "approvals[\(index)]")
             _ = try vote.requiredText("agent_id")
             _ = try vote.requiredText("approved_at")
         }
     }
 
-    /// - Parameter value: has passed `check`.
-    /// - Returns: nil when a value is invalid, or says too little to be carried out.
+    /// Decodes an action that has passed `check`. Returns nil if a value is invalid or the payload is too incomplete to
+    /// execute.
     static func pending(_ value: JSONValue) -> PushedPending? {
         func text(_ key: String) -> String? { value[key]?.stringValue }
         guard let id = text("id"), let namespace = text("namespace"), let requester = text("requested_by"),

@@ -2,12 +2,15 @@ import APICodec
 import HTTPServer
 import Operations
 
-/// Where a request has its key and its certificate.
+/// Extracts the API keys and the client certificate from an HTTP request. `MemoryOperations.authenticate` verifies
+/// them.
 extension Proofs {
-    /// As in v0.6.3, a wrong header does not spoil a right key in the query, and a plus there is no blank.
+    /// Collects keys from `X-API-Key`, `Authorization: Bearer` and the `api_key` query parameter. As in v0.6.3, a wrong
+    /// header does not invalidate a correct key in the query, and `+` in that key is not decoded as a space.
     init(_ request: APIRequest) {
         self.init()
-        (fingerprint, subject) = (request.source.certificate?.fingerprint, request.source.certificate?.subject)
+        fingerprint = request.source.certificate?.fingerprint
+        subject = request.source.certificate?.subject
         add(request.headers["x-api-key"])
         if let value = request.headers["authorization"], ASCII.equalIgnoringCase(String(value.prefix(7)), "bearer ") {
             add(String(value.dropFirst(7)))
@@ -19,10 +22,11 @@ extension Proofs {
         add(PercentEncoding.decoded(pair.dropFirst(name.count)))
     }
 
-    /// A key that was pasted, or read from a file, often has a blank or a line break around it.
+    /// Adds a key, trimming the whitespace that pasted keys and keys read from files often have.
     private mutating func add(_ secret: String?) {
         guard let secret, let first = secret.utf8.first, let last = secret.utf8.last else { return }
-        // Every request with a key comes by here, and asking Unicode what is a blank costs as much as hashing the key.
+        // Fast path: this runs for every request with a key, and Unicode whitespace checks cost as much as hashing the
+        // key.
         let visible: ClosedRange<UInt8> = 0x21...0x7E
         let trimmed = visible.contains(first) && visible.contains(last) ? secret : WrittenText.trimmed(secret)
         if !trimmed.isEmpty { secrets.append(trimmed) }
@@ -30,7 +34,7 @@ extension Proofs {
 }
 
 extension APIRequest {
-    /// A proxy or a browser on the node's machine has its address, but speaks for somebody else.
+    /// Whether a proxy or a browser sent the request. Such a request can have a local address but originate elsewhere.
     var isRelayed: Bool {
         ["forwarded", "x-forwarded-for", "x-forwarded-host", "x-real-ip", "via", "origin"].contains {
             headers[$0] != nil

@@ -2,30 +2,42 @@ import HTTPServer
 import MCP
 import Operations
 
-/// One row of the table of routes. Each subject has its rows beside their handlers.
+/// One entry in the HTTP route table: a method, a path pattern, the required permission and a handler.
+///
+/// To add a route:
+/// 1. Implement its logic as a method of `MemoryOperations`, which MCP tools can then share.
+/// 2. Add a `Route` beside its handler in a `*Routes` enum, in `API/Routes` or `API/Admin`, and make sure that
+///    `Route.all` includes its array. The arrays in `Route.compatible` are reserved for the routes of v0.6.3.
+/// 3. Add a `RouteDescription` with the same method and path in `API/OpenAPI`. `OpenAPITests` fails without one.
+/// 4. Call the route in `Tests/Integration/ExternalTools/openapi.py`.
+/// 5. Run `make openapi` to regenerate `docs/openapi.json`.
+///
+/// `MemoryAPI` authenticates the caller and checks `access` before it calls the handler.
 struct Route: Sendable {
-    /// It decodes, calls one operation and encodes, and throws `APIFailure` or `OperationError`.
+    /// Decodes the request, calls one operation and encodes the result. Throws `APIFailure` or `OperationError`.
     typealias Handler = @Sendable (RouteCall) async throws -> APIResponse
 
-    /// The headers that set a caller's terms on this route. Elsewhere they are ignored, whatever they hold.
+    /// Which optional headers a route reads: `X-Consistency` and `X-Max-Staleness-Ms`, `Idempotency-Key`, or none. The
+    /// others are ignored even if invalid.
     enum Terms { case consistency, idempotency, ignored }
 
     var method: String
-    /// A segment in braces is the parameter.
+    /// The path. One segment may be a parameter in braces, as in `/memories/{id}`.
     var pattern: String
     var access: Access
     var terms: Terms
     var handler: Handler
 
-    /// - Parameter terms: by default reads have a consistency, and writes and decisions an idempotency key.
+    /// - Parameter optionHeaders: Defaults to `.consistency` for reads, `.idempotency` for writes and approvals, and
+    ///   `.ignored` otherwise.
     init(_ method: String, _ pattern: String, _ access: Access, _ handler: @escaping Handler, terms: Terms? = nil) {
         self.method = method
         self.pattern = pattern
         self.access = access
-        // Every route takes `as_agent` from its query here, so that none can overlook it.
+        // Apply the `as_agent` query parameter here for all routes, so that no handler can forget it.
         self.handler = { call in
-            guard let position = try call.query.text("as_agent") else { return try await handler(call) }
-            let caller = call.caller.looking(from: position)
+            guard let namespace = try call.query.text("as_agent") else { return try await handler(call) }
+            let caller = call.caller.looking(from: namespace)
             return try await handler(
                 RouteCall(call.request, parameter: call.parameter, caller, call.operations, call.counters))
         }
@@ -36,7 +48,7 @@ struct Route: Sendable {
 
     var label: String { "\(method) \(pattern)" }
 
-    /// What a message needs depends on its tool, so there the operations alone check the rights.
+    /// Creates the MCP route. The required permission depends on the tool, so only the operations check it.
     static func mcp(_ handler: @escaping Handler) -> Route {
         Route("POST", MCPDoor.path, .open, handler, terms: .idempotency)
     }
@@ -49,6 +61,7 @@ struct Route: Sendable {
             ApprovalRoutes.all, MessageRoutes.all, TransferRoutes.all, SyncRoutes.all,
         ].joined())
 
+    /// All routes except the MCP route, which `MemoryAPI` adds.
     static let all = Array(
         [
             compatible, MessageRoutes.ofSDKs, TransferRoutes.ofDatabases, NodeRoutes.all, ModelRoutes.all,

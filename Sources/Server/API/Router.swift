@@ -1,17 +1,17 @@
 import APICodec
 
-/// Finds the route of a method and path.
+/// Matches a method and path to a route.
 ///
-/// A static path beats a parameter, and a trailing slash makes another path. Parameters are single non-empty segments,
-/// and only they are percent-decoded. `HEAD` works wherever `GET` does. The router leaves answering to its caller.
+/// A static path takes precedence over a parameter, and a trailing slash makes a path distinct. A parameter is one
+/// non-empty segment, and only parameters are percent-decoded. `HEAD` matches every `GET` route.
 struct Router: Sendable {
     enum Match: Sendable {
-        /// `index` counts routes in table order, for counters.
+        /// A matching route. `index` is its position in the route table, which `RequestCounters` uses.
         case route(Route, index: Int, parameter: String)
-        /// The path exists, the method does not; the value of the `Allow` header.
+        /// The path exists but does not support the method. `allow` is the value of the `Allow` header.
         case methodNotAllowed(allow: String)
         case unknownPath
-        /// A parameter is not UTF-8 after decoding.
+        /// The path parameter is not valid UTF-8 after percent-decoding.
         case invalidParameter(pattern: String)
     }
 

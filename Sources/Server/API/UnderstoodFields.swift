@@ -3,32 +3,35 @@ import HTTPServer
 import JSON
 import Operations
 
-/// A request that destroys is refused unless all of it is understood. A condition that was passed over would widen it.
+/// Strict parsing for destructive requests. Unknown fields are rejected, because ignoring a condition would remove more
+/// than intended.
 extension RouteCall {
-    /// These narrow nothing, or are read on every route.
+    /// The fields that every route accepts, because they either restrict nothing or are always applied.
     private static let everywhere = ["api_key", "as_agent"]
 
-    /// The caller, at the position that the body names.
+    /// Returns the caller with the viewing namespace from the body's `as_agent` field.
     func caller(_ fields: BodyFields) throws(APIFailure) -> Caller {
         caller.looking(from: try fields.optionalText("as_agent"))
     }
 
-    /// The same, and under the name `agent_id` if no header gives one, for clients that name themselves only so.
+    /// Like `caller(_:)`, but also claims the `agent_id` of the body or query if the caller has no name. Some clients
+    /// identify themselves only that way.
     func claimant(_ fields: BodyFields) throws(APIFailure) -> Caller {
         let inQuery = try query.text("agent_id")
         return try caller(fields).claiming(caller.name == nil ? fields.value("agent_id")?.stringValue ?? inQuery : nil)
     }
 
-    /// The body, or an empty one where none was sent.
-    /// - Parameter refusesNull: null is mostly a variable that was not set, and must not stand for "all".
-    /// - Throws: 400 naming a field of the query or the body that is not listed.
+    /// Checks that the request has only the listed fields, and returns its body, or an empty body if none was sent.
+    /// - Parameter refusesNull: Reject null values. A null is usually an unset variable in the client, and must not
+    ///   mean "match everything".
+    /// - Throws: A 400 failure that names an unlisted query or body field.
     func understood(
         query inQuery: [String] = [], body inBody: [String] = [], needsBody: Bool = false, refusesNull: Bool = false
     ) throws(APIFailure) -> BodyFields {
-        func check(_ key: String, _ known: [String], _ place: String) throws(APIFailure) {
+        func check(_ key: String, _ known: [String], _ location: String) throws(APIFailure) {
             guard !known.contains(key), !Self.everywhere.contains(key) else { return }
-            let hint = known.isEmpty ? "" : "; it takes \(known.joined(separator: ", "))"
-            throw .bad("unknown field '\(Validation.shortened(key))' in the \(place), so nothing was done\(hint)")
+            let hint = known.isEmpty ? "" : "; valid fields: \(known.joined(separator: ", "))"
+            throw .bad("unknown field '\(Validation.shortened(key))' in the \(location), so nothing was done\(hint)")
         }
         for key in query.keys { try check(key, inQuery, "query") }
         let isBlank = !request.bodyExceedsLimit && (request.body.isEmpty || request.body.elementsEqual("{}".utf8))
@@ -37,7 +40,7 @@ extension RouteCall {
         for member in sent.objectValue?.members ?? [] {
             try check(member.key, inBody, "body")
             if refusesNull, member.value.isNull {
-                throw .bad("\(member.key) is null: give it a value, or leave it out")
+                throw .bad("\(member.key) must not be null: give it a value, or omit it")
             }
             if query.keys.contains(member.key) { throw .bad("\(member.key) is in both the query and the body") }
         }
@@ -45,13 +48,14 @@ extension RouteCall {
     }
 
     func isDryRun(_ fields: BodyFields) throws(APIFailure) -> Bool {
-        if let said = try fields.optionalBool("dry_run") { return said }
+        if let value = try fields.optionalBool("dry_run") { return value }
         return try query.bool("dry_run") ?? false
     }
 }
 
 extension Stamped<Int> {
-    /// A dry run says 0 under the usual name, so that no client takes it for done.
+    /// Returns the count under `name`. A dry run reports 0 there and the count under `would_delete`, so that clients do
+    /// not mistake it for a real removal.
     func answer(counting name: String, isDryRun: Bool) -> APIResponse {
         let dry: JSONValue = ["dry_run": true, "would_delete": .count(value)]
         return answer(200, isDryRun ? dry.adding(name, 0) : [name: .count(value)])

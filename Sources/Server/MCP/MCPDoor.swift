@@ -3,12 +3,13 @@ import HTTPServer
 import JSON
 import Operations
 
-/// `POST /mcp`: one message in, one reply or one stream of notices out. No request depends on an earlier one, so each may
-/// go to another node.
+/// Handles `POST /mcp`. Each request carries one message and gets one reply or one stream of notifications.
+///
+/// No request depends on an earlier one, so each may go to a different node.
 public final class MCPDoor: Sendable {
     public static let path = "/mcp"
     public static let messageBytesMax = APIRequest.bodyBytesMax
-    /// Proxies close a stream that is silent for a minute.
+    /// The keep-alive interval of a stream. Proxies close streams that are idle for a minute.
     private static let heartbeat = Duration.seconds(15)
 
     private let operations: MemoryOperations
@@ -16,8 +17,9 @@ public final class MCPDoor: Sendable {
 
     public init(_ operations: MemoryOperations) { self.operations = operations }
 
+    /// Handles one MCP request for a caller that has already been authenticated.
     public func respond(to request: APIRequest, _ caller: Caller) async -> APIResponse {
-        // A result is built and printed as a whole, for which the other connections of the event loop must not wait.
+        // Leave the event loop: a result is built and encoded in one piece, which would block other connections.
         var response = await withTaskExecutorPreference(globalConcurrentExecutor) { await answer(request, caller) }
         if response.headers[MCPHeaders.outcome] == nil {
             response.headers[MCPHeaders.outcome] = MCPHeaders.Outcome.answered.rawValue
@@ -29,40 +31,45 @@ public final class MCPDoor: Sendable {
         if let (status, reason) = Self.refusal(of: http) {
             return .json(status, RPCError(.invalidRequest, reason).reply(to: nil))
         }
-        let (request, offer): (RPCMessage, Offer)
+        let (request, capabilities): (RPCMessage, Offer)
         do { request = try RPCMessage(parsing: http.body) } catch { return .json(400, error.reply(to: nil)) }
         guard request.id != nil else { return APIResponse(status: 202) }
         do {
             try MCPHeaders.check(http.headers, against: request)
-            offer = try Self.offer(QueryParameters(http.rawQuery))
+            capabilities = try Self.parseCapabilities(QueryParameters(http.rawQuery))
         } catch {
             return .json(400, error.reply(to: request.id))
         }
         var caller = caller
         if caller.name == nil, let client = request.clientName { caller.name = "ai:" + agentIDPart(client).prefix(64) }
         do {
-            if let result = try offer.result(of: request) { return .json(200, offer.reply(to: request, result)) }
-            if request.method == "subscriptions/listen" { return try await listen(request, offer, caller, http.client) }
-            return .json(200, offer.reply(to: request, try await result(of: request, offer, caller)))
+            if let result = try capabilities.result(of: request) {
+                return .json(200, capabilities.reply(to: request, result))
+            }
+            if request.method == "subscriptions/listen" {
+                return try await listen(request, capabilities, caller, http.client)
+            }
+            return .json(200, capabilities.reply(to: request, try await result(of: request, capabilities, caller)))
         } catch let error as RPCError {
-            // In the era of the handshake, 404 tells a client that its session is gone.
+            // Handshake-based protocol versions use status 200, because a 404 would mean that the session has ended.
             let status = !request.isStateless ? 200 : error.code == .unknownMethod ? 404 : 400
             return .json(status, error.reply(to: request.id))
         } catch {
             let failure = CallFailure(error)
-            var response = APIResponse.json(200, offer.reply(to: request, failure: failure.description))
+            var response = APIResponse.json(200, capabilities.reply(to: request, failure: failure.description))
             response.headers[MCPHeaders.outcome] = failure.outcome.rawValue
             return response
         }
     }
 
-    private func result(of request: RPCMessage, _ offer: Offer, _ caller: Caller) async throws -> JSONValue {
+    private func result(of request: RPCMessage, _ capabilities: Offer, _ caller: Caller) async throws -> JSONValue {
         let resources = ResourceReads(operations: operations, caller: caller)
         switch request.method {
         case "tools/call":
-            let tool = try offer.tool(of: request)
+            let tool = try capabilities.tool(of: request)
             let arguments = try tool.arguments(of: request)
-            let call = ToolCall(arguments: arguments, caller: caller, operations: operations, featureTier: offer.tier)
+            let call = ToolCall(
+                arguments: arguments, caller: caller, operations: operations, featureTier: capabilities.tier)
             return Offer.toolResult(try await tool.run(call))
         case "resources/list": return try await resources.list(after: request.parameters["cursor"]?.stringValue)
         case "resources/read": return try await resources.read(request)
@@ -82,7 +89,7 @@ public final class MCPDoor: Sendable {
         return request.bodyExceedsLimit ? (413, "the message exceeds max size of \(messageBytesMax) bytes") : nil
     }
 
-    private static func offer(_ query: QueryParameters) throws(RPCError) -> Offer {
+    private static func parseCapabilities(_ query: QueryParameters) throws(RPCError) -> Offer {
         let (name, tier): (String?, String?)
         do { (name, tier) = try (query.text("profile"), query.text("tier")) } catch {
             throw RPCError(.invalidRequest, error.shapeReason)
@@ -90,37 +97,39 @@ public final class MCPDoor: Sendable {
         guard let profile = Offer.Profile(rawValue: name ?? "full") else {
             throw RPCError(.invalidRequest, "profile must be core or full")
         }
-        var offer = Offer()
-        (offer.profile, offer.tier) = (profile, tier.flatMap(Offer.FeatureTier.init))
-        return offer
+        var capabilities = Offer()
+        capabilities.profile = profile
+        capabilities.tier = tier.flatMap(Offer.FeatureTier.init)
+        return capabilities
     }
 
-    // MARK: Notices
+    // MARK: Notifications
 
     private func listen(
-        _ request: RPCMessage, _ offer: Offer, _ caller: Caller, _ client: ClientPresence?
+        _ request: RPCMessage, _ capabilities: Offer, _ caller: Caller, _ client: ClientPresence?
     ) async throws -> APIResponse {
-        let notices = try Notices(request)
+        let subscription = try Notices(request)
         let resources = ResourceReads(operations: operations, caller: caller)
-        // The position is taken before the acknowledgement, so that nothing that follows it is missed.
+        // Read the stream position before acknowledging, so that no later change is missed.
         let start = try await resources.updated([], after: nil).last
         let slot = try listeners.take(for: caller.name ?? "")
         let headers = [("content-type", "text/event-stream"), ("x-accel-buffering", "no")]
-        var response = APIResponse(status: 200, headers: APIHeaders(headers), body: Self.event(notices.acknowledgement))
+        var response = APIResponse(
+            status: 200, headers: APIHeaders(headers), body: Self.event(subscription.acknowledgement))
         response.stream = { body in
             defer { withExtendedLifetime(slot) {} }
             var position = start
             var lastBeat = ContinuousClock.now
-            while !notices.uris.isEmpty, client?.isEnding != true, client?.hasLeft != true {
+            while !subscription.uris.isEmpty, client?.isEnding != true, client?.hasLeft != true {
                 try await Task.sleep(for: Notices.interval)
-                let (updated, last) = try await resources.updated(notices.uris, after: position)
+                let (updated, last) = try await resources.updated(subscription.uris, after: position)
                 position = last
-                for uri in updated { try await body.write(Self.event(notices.updated(uri))) }
+                for uri in updated { try await body.write(Self.event(subscription.updated(uri))) }
                 guard lastBeat + Self.heartbeat < .now else { continue }
                 lastBeat = .now
                 try await body.write(Array(":\n\n".utf8))
             }
-            try await body.write(Self.event(offer.reply(to: request, notices.end)))
+            try await body.write(Self.event(capabilities.reply(to: request, subscription.end)))
         }
         return response
     }

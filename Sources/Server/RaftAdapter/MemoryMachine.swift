@@ -1,9 +1,9 @@
 import Raft
 import StateMachine
 
-/// Shows the memory store to consensus: positions, commands and snapshot bytes in Raft's words.
+/// Adapts `MemoryStore` to Raft's `ReplicatedStateMachine` protocol.
 ///
-/// This adapter only translates. It never interprets a command or decides anything.
+/// The adapter only converts log positions, commands, snapshots and errors. It never interprets a command.
 public final class MemoryMachine: ReplicatedStateMachine {
     public let store: MemoryStore
 
@@ -68,7 +68,7 @@ public final class MemoryMachine: ReplicatedStateMachine {
         do throws(ConfigurationDecodingError) {
             return .configuration(featureLevel: try Configuration.decode(command.command).featureLevel)
         } catch {
-            throw StateMachineError("the configuration at \(command.position.index) does not decode: \(error)")
+            throw StateMachineError("cannot decode the configuration at \(command.position.index): \(error)")
         }
     }
 

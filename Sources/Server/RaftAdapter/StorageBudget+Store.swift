@@ -1,11 +1,13 @@
 import Raft
 import StateMachine
 
-/// The store's part of a node's budget.
+/// The store's limits, derived from the node's storage budget.
 extension StorageBudget {
-    /// One command of a large removal writes about so much, which is at most half the usual low mark.
+    /// The approximate number of bytes that one command of a large removal writes. It is at most half the default
+    /// low-space threshold.
     public var removalStepBytes: Int { min(unitBytes, 64 << 20) }
 
+    /// Returns `options` with its size limits adjusted to this budget.
     public func fit(_ options: StoreOptions) -> StoreOptions {
         var options = options
         options.walCheckpointBytes = min(options.walCheckpointBytes, Int64(unitBytes / 2))

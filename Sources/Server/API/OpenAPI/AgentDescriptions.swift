@@ -1,11 +1,11 @@
 import Operations
 
-/// Describes the routes by which agents work together: namespaces, approvals and messages.
+/// The OpenAPI descriptions of the namespace, approval and message routes.
 enum AgentDescriptions {
     private static let level = Shape.choice(GovernancePolicy.Level.allCases.map(\.rawValue)).named("PolicyLevel")
 
     private static let policy = Shape.object([
-        "write": level, "promote?": level, "delete?": level, "attested?": .flag.note("Only signed texts are taken."),
+        "write": level, "promote?": level, "delete?": level, "attested?": .flag.note("Accept only signed memories."),
         "approver?": .either(.choice(["human"]), ["agent": .text], ["consensus": .count]),
     ]).named("Policy")
 
@@ -19,7 +19,7 @@ enum AgentDescriptions {
     ]).named("InheritedStandards")
 
     private static let newStandard = Shape.object([
-        "id?": .text.note("The memory that is the standard; one is made without it."), "parent?": .text,
+        "id?": .text.note("The memory to use as the standard. If omitted, a placeholder is created."), "parent?": .text,
         "governance?": policy,
     ]).named("NewStandard")
 
@@ -50,7 +50,7 @@ enum AgentDescriptions {
             body: newStandard, answers: [201: standardSet]),
         RouteDescription(
             "GET /api/v1/namespaces/{ns}/standard", "getStandard", "Read the standard of a namespace",
-            query: ["inherit?": .flag.note("Also those of its ancestors.")],
+            query: ["inherit?": .flag.note("Include the standards of its ancestors.")],
             answers: [200: .either(standard, inherited)]),
         RouteDescription(
             "DELETE /api/v1/namespaces/{ns}/standard", "clearStandard", "Clear the standard of a namespace",
@@ -80,7 +80,7 @@ enum AgentDescriptions {
             "POST /api/v1/agents", "registerAgent", "Register an agent", body: agent,
             answers: [201: agent.adding(["id": .text, "registered": .flag])]),
         RouteDescription(
-            "GET /api/v1/pending", "listPending", "List the actions that wait for approval, or have waited",
+            "GET /api/v1/pending", "listPending", "List pending and decided approval requests",
             query: ["status?": .pendingStatus, "limit?": .count, "cursor?": .cursor],
             answers: [200: ["pending": .list(.pendingAction), "count": .count, "next?": .next]]),
         RouteDescription(
@@ -106,8 +106,9 @@ enum AgentDescriptions {
     ]
 
     private static let newSubscription: Shape = [
-        "url?": .text.note("Needed unless `namespace` is given."), "namespace?": .text,
-        "events?": .text.note("A comma list; the default is `*`."), "secret?": .text.note("Signs each delivery."),
+        "url?": .text.note("Required unless `namespace` is given."), "namespace?": .text,
+        "events?": .text.note("Comma-separated event names. The default is `*`."),
+        "secret?": .text.note("Used to sign each delivery."),
         "namespace_filter?": .text, "agent_filter?": .text,
     ]
     private static let subscribed: Shape = [
@@ -137,12 +138,12 @@ enum AgentDescriptions {
             "GET /api/v1/subscriptions", "listSubscriptions", "List subscriptions", query: ["agent_id?": .text],
             answers: [200: ["subscriptions": .list(subscription), "count": .count]]),
         RouteDescription(
-            "DELETE /api/v1/subscriptions", "unsubscribeByQuery", "End a subscription by its id or its namespace",
+            "DELETE /api/v1/subscriptions", "unsubscribeByQuery", "Delete a subscription by id or namespace",
             query: ["id?": .text, "namespace?": .text, "agent_id?": .text], answers: [200: removed]),
         RouteDescription(
-            "DELETE /api/v1/subscriptions/{id}", "unsubscribe", "End a subscription", answers: [200: removed]),
+            "DELETE /api/v1/subscriptions/{id}", "unsubscribe", "Delete a subscription", answers: [200: removed]),
         RouteDescription(
-            "POST /api/v1/session/start", "startSession", "Read the memories and standards that a session begins with",
+            "POST /api/v1/session/start", "startSession", "Get the memories and standards for a new session",
             body: ["namespace?": .text, "limit?": .count, "agent_id?": .text], answers: [200: session]),
     ]
 }

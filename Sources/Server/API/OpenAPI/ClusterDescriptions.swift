@@ -1,12 +1,13 @@
 import Operations
 
-/// Describes the routes of members, registers and deliveries.
+/// The OpenAPI descriptions of the membership, register, backup, webhook and peer routes.
 enum ClusterDescriptions {
     private static let priority = Shape.integer.range(0...255)
 
     static let member = Shape.object([
         "id": .count, "address": .text, "role": .choice(MemberRole.allCases.map(\.rawValue)), "priority": priority,
-        "incarnation": .text.orNull, "replaces?": .count, "match_index": .count.orNull.note("Known to the leader."),
+        "incarnation": .text.orNull, "replaces?": .count,
+        "match_index": .count.orNull.note("Reported only by the leader."),
         "lag_entries": .count.orNull, "last_contact_ms": .count.orNull,
     ]).named("Member")
 
@@ -16,11 +17,12 @@ enum ClusterDescriptions {
     ]).named("Membership")
 
     private static let wait: Shape = [
-        "wait_ms?": .integer.range(0...Int(ClusterBody.waitMillisecondsMax)).note("How long to wait for the end.")
+        "wait_ms?": .integer.range(0...Int(ClusterBody.waitMillisecondsMax)).note(
+            "How long to wait for the change to finish.")
     ]
 
     private static let addition = Shape.object([
-        "address": .text.note("host:port of its Raft listener."), "id?": .count, "priority?": priority,
+        "address": .text.note("The host:port of the node's Raft listener."), "id?": .count, "priority?": priority,
         "learner?": .flag, "replaces?": .count,
     ]).named("NewMember")
 
@@ -41,7 +43,7 @@ enum ClusterDescriptions {
     ]).named("Webhook")
 
     private static let condition = Shape.ifMatch.adding([
-        "If-None-Match?": Shape.text.note("`*` sets it only if it is absent.")
+        "If-None-Match?": Shape.text.note("`*` sets the register only if it does not exist.")
     ])
 
     static let all: [RouteDescription] = [
@@ -52,36 +54,39 @@ enum ClusterDescriptions {
             "DELETE /cluster/v1/members/{id}", "removeMember", "Remove a member", body: wait, answers: outcomes
         ).with(\.needsBody, false),
         RouteDescription(
-            "POST /cluster/v1/members/{id}/promote", "promoteMember", "Make a learner a voter", body: wait,
+            "POST /cluster/v1/members/{id}/promote", "promoteMember", "Promote a learner to voter", body: wait,
             answers: outcomes
         ).with(\.needsBody, false),
         RouteDescription(
             "POST /cluster/v1/change", "changeMembers", "Change several members at once", body: plan, answers: outcomes),
         RouteDescription(
-            "POST /cluster/v1/transfer", "transferLeadership", "Let another node lead",
+            "POST /cluster/v1/transfer", "transferLeadership", "Transfer leadership to another node",
             body: wait.adding(["to?": .count]),
             answers: [200: ["leader_id": .count, "term": .count, "milliseconds": .count]]
         ).with(\.needsBody, false),
         RouteDescription(
             "GET /cluster/v1/registers/{key}", "getRegister", "Read a register", answers: [200: .bytes]
-        ).with(\.mediaTypes.answer, "application/octet-stream").with(\.isVersioned, true),
+        ).with(\.mediaTypes.response, "application/octet-stream").with(\.isVersioned, true),
         RouteDescription(
-            "PUT /cluster/v1/registers/{key}", "setRegister", "Set a register to at most 65536 bytes", body: .bytes,
+            "PUT /cluster/v1/registers/{key}", "setRegister", "Set a register's value (up to 65536 bytes)",
+            body: .bytes,
             answers: [200: ["key": .text, "version": .count], 409: ["error": .text, "version?": .count]]
         ).with(\.mediaTypes.body, "application/octet-stream").with(\.headers, condition).with(\.isVersioned, true),
         RouteDescription(
-            "GET /cluster/v1/backup", "getBackup", "Read everything at one moment, as a tar archive for mneme restore",
+            "GET /cluster/v1/backup", "getBackup",
+            "Download a point-in-time backup, as a tar archive for mneme restore",
             answers: [200: .bytes]
-        ).with(\.mediaTypes.answer, "application/octet-stream"),
+        ).with(\.mediaTypes.response, "application/octet-stream"),
         RouteDescription(
-            "GET /cluster/v1/webhooks", "listWebhooks", "List waiting and refused deliveries",
+            "GET /cluster/v1/webhooks", "listWebhooks", "List webhooks with their pending and dead-lettered deliveries",
             answers: [200: ["webhooks": .list(webhook), "count": .count]]),
         RouteDescription(
-            "POST /cluster/v1/webhooks/{id}/resend", "resendWebhook", "Send refused deliveries again, or one of them",
+            "POST /cluster/v1/webhooks/{id}/resend", "resendWebhook",
+            "Resend one delivery, or all dead-lettered deliveries",
             body: ["delivery?": .text], answers: [200: ["id": .text, "resent": .count]]
         ).with(\.needsBody, false),
         RouteDescription(
-            "DELETE /cluster/v1/peers", "forgetPeer", "Forget what a federated store is owed",
+            "DELETE /cluster/v1/peers", "forgetPeer", "Delete the replication offset of a federation peer",
             query: ["address": .text], answers: [200: ["address": .text, "forgotten": .flag]]),
     ]
 }

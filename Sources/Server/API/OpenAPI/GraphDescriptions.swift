@@ -1,4 +1,4 @@
-/// Describes the routes of links, entities and contradictions.
+/// The OpenAPI descriptions of the link, entity and contradiction routes.
 enum GraphDescriptions {
     private static let event = Shape.object([
         "target_id": .text, "target_namespace": .text, "title": .text, "relation": .relation,
@@ -40,17 +40,18 @@ enum GraphDescriptions {
             body: Shape.linkKey.adding(["relation?": .relation, "signature?": .signature]),
             answers: [201: ["linked": .flag, "attested?": .text]]),
         RouteDescription(
-            "DELETE /api/v1/links", "unlinkMemories", "Remove a link; without a relation, all from source to target",
+            "DELETE /api/v1/links", "unlinkMemories",
+            "Remove a link, or all links from source to target if no relation is given",
             body: Shape.linkKey.adding(["relation?": .relation]), answers: [200: ["deleted": .flag]]),
         RouteDescription(
             "GET /api/v1/links/{id}", "listLinks", "List the links from and to a memory",
             answers: [200: ["links": .list(.link)]]),
         RouteDescription(
-            "GET /api/v1/kg/timeline", "getTimeline", "List the links from a memory in the order of time",
+            "GET /api/v1/kg/timeline", "getTimeline", "List a memory's outgoing links in chronological order",
             query: ["source_id": .text, "since?": .writtenTime, "until?": .writtenTime, "limit?": .count],
             answers: [200: ["source_id": .text, "count": .count, "events": .list(event)]]),
         RouteDescription(
-            "POST /api/v1/kg/invalidate", "invalidateLink", "Give a link an end, by default now",
+            "POST /api/v1/kg/invalidate", "invalidateLink", "End a link's validity, by default at the current time",
             body: Shape.linkKey.adding(["valid_until?": .writtenTime]),
             answers: [200: ended, 404: Shape.linkKey.adding(["found": .flag])]),
         RouteDescription(
@@ -62,7 +63,10 @@ enum GraphDescriptions {
             "GET /api/v1/entities/by_alias", "findEntity", "Find an entity by an alias",
             query: ["alias": .text, "namespace?": .text],
             answers: [
-                200: entity.adding(["found": .flag, "entities?": Shape.list(entity).note("If several have it.")])
+                200: entity.adding([
+                    "found": .flag,
+                    "entities?": Shape.list(entity).note("All matches, if several entities have the alias."),
+                ])
             ]
         ),
         RouteDescription(

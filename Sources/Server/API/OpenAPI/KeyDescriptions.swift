@@ -1,6 +1,6 @@
 import Operations
 
-/// Describes the routes of keys, signers and the audit trail.
+/// The OpenAPI descriptions of the key, signer and audit routes.
 enum KeyDescriptions {
     private static let mode = Shape.choice(["open", "optional", "required"]).named("KeyMode")
 
@@ -13,13 +13,13 @@ enum KeyDescriptions {
         "waiting_requests?": .count,
     ]
 
-    /// Without any of the first three, the node makes a secret.
+    /// The credential fields of a new key. If none of the first three is given, the node generates a secret.
     private static let proof: Shape = [
         "secret_sha256?": .text, "certificate_sha256?": .text, "certificate_name?": .text, "ttl_secs?": .count,
     ]
 
     private static let newKey = terms.adding(proof).adding([
-        "gradually?": .flag.note("The first key leaves callers without a key served.")
+        "gradually?": .flag.note("If this is the first key, keep allowing callers without a key.")
     ]).named("NewKey")
 
     private static let key = terms.adding([
@@ -27,20 +27,21 @@ enum KeyDescriptions {
         "expires_at": .time.orNull, "state": .choice(["valid", "expired", "revoked"]),
     ]).named("Key")
 
-    private static let made = key.adding(["mode": mode, "secret?": .text.note("It is shown only here.")])
+    private static let made = key.adding(["mode": mode, "secret?": .text.note("Returned only in this response.")])
         .named("MadeKey")
 
     private static let signer = Shape.object(["name": .text, "public_key": .text, "revoked": .flag]).named("Signer")
 
     private static let change = Shape.object([
-        "index": .count.note("Of the log entry."), "at": .time, "kind": .text, "id": .text, "other": .text.orNull,
+        "index": .count.note("The index of the log entry."), "at": .time, "kind": .text, "id": .text,
+        "other": .text.orNull,
         "agent_id": .text.orNull, "key": .text.orNull, "address": .text.orNull, "origin": .text.orNull,
         "detail": .text.orNull,
     ]).named("Change")
 
     private static let auditQuery: Shape = [
         "agent_id?": .text, "key?": .text, "id?": .text, "namespace?": .text, "since?": .writtenTime,
-        "until?": .writtenTime, "before?": .text.note("`next` of the last page."), "limit?": .count,
+        "until?": .writtenTime, "before?": .text.note("The `next` value of the previous page."), "limit?": .count,
     ]
 
     private static let auditPage: Shape = [
@@ -57,24 +58,25 @@ enum KeyDescriptions {
             "GET /cluster/v1/keys", "listKeys", "List the keys",
             answers: [200: ["keys": .list(key), "count": .count, "mode": mode]]),
         RouteDescription(
-            "POST /cluster/v1/keys", "createKey", "Make a key; from the first one on, keys are required", body: newKey,
+            "POST /cluster/v1/keys", "createKey", "Create a key; once the first key exists, authentication is required",
+            body: newKey,
             answers: [201: made]),
         RouteDescription(
             "DELETE /cluster/v1/keys/{id}", "revokeKey", "Revoke a key",
             answers: [200: ["id": .text, "revoked": .flag]]
         ),
         RouteDescription(
-            "POST /cluster/v1/keys/{id}/rotate", "rotateKey", "Replace a key by a new one with the same grants",
-            body: proof.adding(["grace_secs?": .count.note("How long the old one stays valid.")]), answers: [201: made]
+            "POST /cluster/v1/keys/{id}/rotate", "rotateKey", "Replace a key with a new one that has the same grants",
+            body: proof.adding(["grace_secs?": .count.note("How long the old key stays valid.")]), answers: [201: made]
         ).with(\.needsBody, false),
         RouteDescription(
-            "PUT /cluster/v1/access", "requireKeys", "Say whether callers need a key", body: ["required": .flag],
+            "PUT /cluster/v1/access", "requireKeys", "Set whether callers need a key", body: ["required": .flag],
             answers: [200: ["required": .flag]]),
         RouteDescription(
-            "GET /api/v2/whoami", "whoAmI", "Read the caller's own key; `id` is null without one",
+            "GET /api/v2/whoami", "whoAmI", "Read the caller's own key; `id` is null if it has none",
             answers: [200: .either(key, ["agent_id": .text.orNull, "id": .text.orNull])]),
         RouteDescription(
-            "GET /api/v2/audit", "listAudit", "List who changed what, newest first", query: auditQuery,
+            "GET /api/v2/audit", "listAudit", "List audit log entries, newest first", query: auditQuery,
             answers: [200: auditPage]),
         RouteDescription(
             "GET /api/v2/signers", "listSigners", "List the public keys of agents",

@@ -1,6 +1,6 @@
 import Operations
 
-/// Describes the routes that store, find and remove memories.
+/// The OpenAPI descriptions of the routes that store, find and remove memories.
 enum MemoryDescriptions {
     private static let change = Shape.object([
         "title?": .text, "content?": .text, "tier?": .tier, "namespace?": .text, "tags?": .texts,
@@ -38,7 +38,7 @@ enum MemoryDescriptions {
             query: filter.adding(["offset?": .count, "cursor?": .cursor]),
             answers: [200: ["memories": .list(.memory), "count": .count, "next?": .next]]),
         RouteDescription(
-            "POST /api/v1/memories", "storeMemory", "Store a memory, or merge it into the one of the same title",
+            "POST /api/v1/memories", "storeMemory", "Store a memory, or merge it into the memory with the same title",
             body: creation, answers: [201: receipt, 202: queued]
         ).with(\.isVersioned, true),
         RouteDescription(
@@ -62,20 +62,21 @@ enum MemoryDescriptions {
     ]
 
     private static let question: Shape = [
-        "context": .text.note("The question, in free text."), "namespace?": .text,
-        "subtree?": .flag.note("Also what is below `namespace`."), "limit?": .count.note("10 by default, at most 50."),
+        "context": .text.note("The query, in free text."), "namespace?": .text,
+        "subtree?": .flag.note("Include the descendants of `namespace`."),
+        "limit?": .count.note("10 by default, at most 50."),
         "tags?": .text.note("One tag."), "tier?": .tier, "since?": .writtenTime, "until?": .writtenTime,
-        "budget_tokens?": .count.note("The answer ends before the first memory that does not fit."),
+        "budget_tokens?": .count.note("The results stop before the first memory that would exceed this budget."),
         "ranking?": Shape.choice(RecallQuery.Ranking.allCases.map(\.rawValue)).named("Ranking"),
-        "explain?": .flag.note("Each memory says what its score is made of."),
-        "touch?": .flag.note("With false, being recalled does not count as use."),
-        "rerank?": .flag.note("Whether the reranker reads the best candidates. The node has a default."),
-        "snippet?": .flag.note("Each memory quotes the passage of its content that fits best."),
+        "explain?": .flag.note("Include the components of each memory's score."),
+        "touch?": .flag.note("If false, the recall does not count as an access."),
+        "rerank?": .flag.note("Whether to rerank the best candidates. The default depends on the node."),
+        "snippet?": .flag.note("Include the best-matching passage of each memory."),
     ]
 
     private static let recalled = Shape.object([
         "memories": .list(.scoredMemory), "count": .count,
-        "mode": .text.note("`hybrid` or `keyword`, perhaps with `+rerank`."),
+        "mode": .text.note("`hybrid` or `keyword`, followed by `+rerank` if reranked."),
         "tokens_used": .count, "budget_tokens?": .count, "reranked?": .count,
     ]).named("Recalled")
 
@@ -86,18 +87,19 @@ enum MemoryDescriptions {
 
     static let finding: [RouteDescription] = [
         RouteDescription(
-            "GET /api/v1/search", "searchMemories", "Find the memories that have all of some words",
+            "GET /api/v1/search", "searchMemories", "Find the memories that contain all given words",
             query: Shape.object(["q": .text]).adding(filter),
             answers: [200: ["results": .list(.memory), "memories": .list(.memory), "count": .count, "query": .text]]),
         RouteDescription(
-            "GET /api/v1/recall", "recall", "Rank memories by how well they answer a question", query: question,
+            "GET /api/v1/recall", "recall", "Rank memories by relevance to a query", query: question,
             answers: [200: recalled]),
         RouteDescription(
-            "POST /api/v1/recall", "recallByBody", "Recall with a long question, or with several tags",
-            body: question.adding(["tags?": .texts.note("All of them must be there.")]).named("Question"),
+            "POST /api/v1/recall", "recallByBody", "Recall with a request body, for long queries or several tags",
+            body: question.adding(["tags?": .texts.note("A memory must have all of these tags.")]).named("Question"),
             answers: [200: recalled]),
         RouteDescription(
-            "POST /api/v1/check_duplicate", "checkDuplicate", "Find the memory nearest in meaning; needs a model",
+            "POST /api/v1/check_duplicate", "checkDuplicate",
+            "Find the most similar memory; requires an embedding model",
             body: ["title": .text, "content": .text, "namespace?": .text, "threshold?": .number],
             answers: [200: duplicate]),
     ]
@@ -122,13 +124,13 @@ enum MemoryDescriptions {
             body: ["namespace?": .text, "pattern?": .text, "tier?": .tier, "tags?": .texts, "dry_run?": .dryRun],
             answers: [200: removal(counting: "deleted")]),
         RouteDescription(
-            "POST /api/v1/consolidate", "consolidateMemories", "Replace several memories by their summary",
+            "POST /api/v1/consolidate", "consolidateMemories", "Replace several memories with a summary",
             body: [
                 "ids": .texts, "title": .text, "summary": .text, "namespace?": .text, "tier?": .tier,
                 "agent_id?": .text,
             ], answers: [201: ["id": .text, "consolidated": .count]]),
         RouteDescription(
-            "POST /api/v1/gc", "collectExpired", "Remove what has expired", query: ["dry_run?": .dryRun],
+            "POST /api/v1/gc", "collectExpired", "Remove expired memories", query: ["dry_run?": .dryRun],
             answers: [200: ["expired_deleted": .count, "dry_run?": .flag, "would_delete?": .count, "deferred?": .text]]),
         RouteDescription(
             "GET /api/v1/archive", "listArchive", "List archived memories",
@@ -138,11 +140,12 @@ enum MemoryDescriptions {
             "POST /api/v1/archive", "archiveMemories", "Move memories to the archive",
             body: ["ids": .texts, "reason?": .text, "dry_run?": .dryRun], answers: [200: archiving]),
         RouteDescription(
-            "DELETE /api/v1/archive", "purgeArchive", "Delete archived memories for good; all, without a condition",
+            "DELETE /api/v1/archive", "purgeArchive",
+            "Permanently delete archived memories; all of them if no filter is given",
             query: ["older_than_days?": .count, "namespace?": .text, "dry_run?": .dryRun],
             answers: [200: removal(counting: "purged")]),
         RouteDescription(
-            "POST /api/v1/archive/{id}/restore", "restoreMemory", "Bring a memory back from the archive",
+            "POST /api/v1/archive/{id}/restore", "restoreMemory", "Restore a memory from the archive",
             answers: [200: ["id": .text, "restored": .flag]]),
         RouteDescription(
             "GET /api/v1/archive/stats", "getArchiveStats", "Count archived memories",

@@ -1,4 +1,4 @@
-/// Describes the routes by which a node shows itself.
+/// The OpenAPI descriptions of the health, status, metrics, digest and MCP routes.
 enum NodeDescriptions {
     private static let health = Shape.object([
         "status": .choice(["ok", "error"]), "service": .text, "version": .text, "embedder_ready": .flag,
@@ -79,28 +79,29 @@ enum NodeDescriptions {
     ]
 
     private static func metrics(_ path: String, _ name: String, _ summary: String) -> RouteDescription {
-        RouteDescription("GET \(path)", name, summary, answers: [200: .text]).with(\.mediaTypes.answer, "text/plain")
+        RouteDescription("GET \(path)", name, summary, answers: [200: .text]).with(\.mediaTypes.response, "text/plain")
     }
 
     static let all: [RouteDescription] = [
         RouteDescription(
-            "GET /api/v1/health", "getHealth", "Check this node alone; needs no key and no leader",
+            "GET /api/v1/health", "getHealth", "Check this node's health; needs no key and no leader",
             answers: [200: health, 503: health]),
         RouteDescription(
-            "GET /api/v1/capabilities", "getCapabilities", "Read what this node can do", answers: [200: capabilities]),
+            "GET /api/v1/capabilities", "getCapabilities", "Read this node's features and models",
+            answers: [200: capabilities]),
         RouteDescription("GET /api/v1/stats", "getStats", "Count memories and links", answers: [200: stats]),
         metrics("/metrics", "getMetrics", "Read all metrics, as Prometheus text"),
         metrics("/api/v1/metrics", "getMetricsV1", "The same as /metrics"),
-        metrics("/cluster/v1/metrics", "getNodeMetrics", "Read the metrics without those of v0.6.3"),
+        metrics("/cluster/v1/metrics", "getNodeMetrics", "Read the metrics without the v0.6.3 families"),
         RouteDescription(
-            "GET /cluster/v1/status", "getStatus", "Read this node's own account; needs no leader",
+            "GET /cluster/v1/status", "getStatus", "Read this node's status; needs no leader",
             answers: [200: status]),
         RouteDescription(
             "PUT /cluster/v1/model", "useModel", "Change the cluster's embedding model",
-            body: ["name": .text, "force?": .flag.note("Go on although members lack the model's files.")],
+            body: ["name": .text, "force?": .flag.note("Proceed even if some members lack the model's files.")],
             answers: [200: modelChange, 202: modelChange]),
         RouteDescription(
-            "GET /cluster/v1/digests", "getDigests", "Read the digests by which replicas are compared",
+            "GET /cluster/v1/digests", "getDigests", "Read the digests used to compare replicas",
             query: ["tables?": .flag], answers: [200: digests]),
         RouteDescription(
             "GET /cluster/v1/digests/{table}", "getRowDigests", "Read the digest of each row of a table",
@@ -108,7 +109,8 @@ enum NodeDescriptions {
             answers: [200: ["applied_index": .count, "rows": Shape.list(.texts).note("Pairs of a key and a digest.")]]),
         RouteDescription("GET /api/v2/openapi.json", "getOpenAPI", "Read this document", answers: [200: .anyObject]),
         RouteDescription(
-            "POST /mcp", "callMCP", "Send one MCP message; a notification gets 202, and a listener an event stream",
+            "POST /mcp", "callMCP",
+            "Send one MCP message; a notification gets 202, and `subscriptions/listen` gets an event stream",
             query: ["profile?": .choice(["core", "full"]), "tier?": .text], body: call, answers: [200: reply]),
     ]
 }

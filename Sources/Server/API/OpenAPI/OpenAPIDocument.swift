@@ -6,12 +6,12 @@ import Operations
 
 /// The OpenAPI 3.1 document of this build.
 ///
-/// Methods, paths, rights and the headers of a caller's terms come from the table of routes, so they cannot differ from
-/// what the router does. The rest comes from each route's `RouteDescription`.
+/// Methods, paths, permissions and option headers come from the route table, so they always match the router.
+/// Everything else comes from each route's `RouteDescription`.
 enum OpenAPIDocument {
     static let routes = [Route("GET", "/api/v2/openapi.json", .open, { _ in .json(200, bytes) })]
 
-    /// It is made when it is first asked for.
+    /// The encoded document, built on first use.
     static let bytes: [UInt8] = json(of: Route.all + [Route.mcp { _ in APIResponse(status: 501) }]).encoded()
 
     static func json(of routes: [Route]) -> JSONValue {
@@ -57,8 +57,8 @@ enum OpenAPIDocument {
             var headers: JSONValue = ["X-Mneme-Applied-Index": reference("headers/AppliedIndex")]
             if description.isVersioned, status != 202 { headers = headers.adding("ETag", reference("headers/ETag")) }
             responses[String(status)] = [
-                "content": content(shape, as: status < 300 ? description.mediaTypes.answer : "application/json"),
-                "description": .string(meanings[status] ?? "Done"), "headers": headers,
+                "content": content(shape, as: status < 300 ? description.mediaTypes.response : "application/json"),
+                "description": .string(meanings[status] ?? "OK"), "headers": headers,
             ]
         }
         object["responses"] = .object(responses)
@@ -82,13 +82,13 @@ enum OpenAPIDocument {
     }
 
     private static func parameter(
-        _ member: (name: String, isRequired: Bool, shape: Shape), in place: String
+        _ member: (name: String, isRequired: Bool, shape: Shape), in location: String
     ) -> JSONValue {
         var schema = member.shape.json.objectValue ?? JSONObject()
-        let note = schema["description"]
+        let description = schema["description"]
         schema["description"] = nil
-        let parameter: JSONValue = ["in": .string(place), "name": .string(member.name), "schema": .object(schema)]
-        return parameter.adding("description", note).adding("required", member.isRequired ? .bool(true) : nil)
+        let parameter: JSONValue = ["in": .string(location), "name": .string(member.name), "schema": .object(schema)]
+        return parameter.adding("description", description).adding("required", member.isRequired ? .bool(true) : nil)
     }
 
     private static func content(_ shape: Shape, as mediaType: String) -> JSONValue {
@@ -97,24 +97,25 @@ enum OpenAPIDocument {
 
     private static func reference(_ path: String) -> JSONValue { ["$ref": .string("#/components/\(path)")] }
 
-    // MARK: What all routes share
+    // MARK: Shared components
 
     private static let introduction = """
-        A replicated memory store for AI agents. Any node answers for the whole cluster. `/api/v1` is the API of \
-        ai-memory v0.6.3. `x-mneme-roles` names the role that a key needs for an operation. Every request may carry \
-        the W3C headers `traceparent` and `tracestate`. Answers may gain members.
+        A replicated memory store for AI agents. Any node can serve any request. `/api/v1` is the API of ai-memory \
+        v0.6.3. `x-mneme-roles` names the role that a key needs for an operation. Every request may carry the W3C \
+        headers `traceparent` and `tracestate`. Future versions may add fields to responses.
         """
 
     private static let meanings = [
-        200: "Done", 201: "Made", 202: "Accepted, and not finished", 404: "Not found", 409: "Conflict",
-        503: "Not available",
+        200: "OK", 201: "Created", 202: "Accepted, but not finished yet", 404: "Not found", 409: "Conflict",
+        503: "Service unavailable",
     ]
 
     private static let commonHeaders: Shape = [
-        "Idempotency-Key?": .text.note("1 to 128 visible ASCII characters. A repeated request gets its first outcome."),
-        "X-Agent-Id?": .text.note("Who asks. With a key, it is the key's agent."),
+        "Idempotency-Key?": .text.note(
+            "1 to 128 visible ASCII characters. A retry with the same key returns the original outcome."),
+        "X-Agent-Id?": .text.note("The calling agent. With a key, it must be the key's agent."),
         "X-Consistency?": Shape.choice(["linearizable", "lease", "stale"]).note("The default is linearizable."),
-        "X-Max-Staleness-Ms?": .count.note("With `stale`: the answer lacks nothing that is older than this."),
+        "X-Max-Staleness-Ms?": .count.note("With `stale`: the response includes every write older than this."),
     ]
 
     private static let position: Shape = ["as_agent?": .position]
@@ -132,12 +133,12 @@ enum OpenAPIDocument {
     private static let failureResponse: JSONValue = [
         "content": content(failure, as: "application/json").adding("text/plain", ["schema": Shape.text.json]),
         "description": """
-        400, 413, 415, 422: the request is wrong; one that cannot be decoded is answered in plain text. 401, 403: the \
-        key. 404: not found. 409: conflict. 429: a limit of the key. 503 with `outcome`: repeat it with the same \
-        Idempotency-Key. 503 with `committed`: it is written, but too few federated stores have it. Any other 503: \
-        nothing was written.
+        400, 413, 415, 422: the request is invalid; if it cannot be decoded, the response is plain text. 401: the key \
+        is missing or invalid. 403: permission denied. 404: not found. 409: conflict. 429: a rate limit was exceeded. \
+        503 with `outcome`: the outcome is unknown, so retry with the same Idempotency-Key. 503 with `committed`: the \
+        write is committed, but too few federated stores have it. Any other 503: nothing was written.
         """,
-        "headers": ["Retry-After": ["description": "Seconds.", "schema": Shape.count.json]],
+        "headers": ["Retry-After": ["description": "Seconds to wait before retrying.", "schema": Shape.count.json]],
     ]
 
     private static let securitySchemes: JSONValue = [

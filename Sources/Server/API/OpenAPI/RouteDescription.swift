@@ -1,23 +1,24 @@
 import JSON
 
-/// What the OpenAPI document says of a route beyond its row in the table.
+/// The OpenAPI details of a route that are not in the route table: its operation id, parameters and schemas.
 ///
-/// A route without a description compiles and is listed with its path alone. `OpenAPITests` then names it.
+/// A route without a description still compiles and is listed with only its path, but `OpenAPITests` fails and names
+/// it.
 struct RouteDescription: Sendable {
-    /// As `Route.label` has it.
+    /// The method and path, which must equal `Route.label`.
     var label: String
-    /// The name of the function in a generated client. It never changes.
+    /// The operation id. Generated clients use it as a function name, so it must never change.
     var name: String
     var summary: String
     var query: Shape = [:]
     var headers: Shape = [:]
     var body: Shape?
     var needsBody = true
-    /// By status. Errors in the usual envelope are left out.
+    /// The response schemas by status code. Errors in the standard envelope are omitted.
     var answers: [Int: Shape]
-    /// Of the body and of the answers with a status below 300.
-    var mediaTypes = (body: "application/json", answer: "application/json")
-    /// Whether a successful answer has an `ETag`.
+    /// The media types of the request body and of responses with a status below 300.
+    var mediaTypes = (body: "application/json", response: "application/json")
+    /// Whether a successful response has an `ETag` header.
     var isVersioned = false
 
     init(
@@ -38,7 +39,7 @@ struct RouteDescription: Sendable {
         return description
     }
 
-    /// By their tags, in the order in which a reader should meet them.
+    /// All descriptions, grouped by OpenAPI tag in display order.
     static let groups: KeyValuePairs<String, [RouteDescription]> = [
         "memories": MemoryDescriptions.memories, "recall": MemoryDescriptions.finding,
         "lifecycle": MemoryDescriptions.lifecycle, "graph": GraphDescriptions.all,

@@ -1,14 +1,14 @@
 import APICodec
 import JSON
 
-/// The JSON Schema of a value, written as tersely as the value itself.
+/// A compact notation for JSON Schema.
 ///
-/// A dictionary literal is an object. A key that ends in `?` names a member that may be absent.
+/// A dictionary literal describes an object. A key that ends in `?` is an optional field.
 struct Shape: Sendable, ExpressibleByDictionaryLiteral {
     private var keywords = JSONObject()
-    /// A shape with a name stands once under `components`, and becomes a type of that name in a generated client.
+    /// A named shape is defined once under `components`, and becomes a type with that name in generated clients.
     private var name: String?
-    /// The named shapes that occur in this one.
+    /// The definitions of the named shapes nested in this one.
     private var parts: [String: JSONValue] = [:]
     private(set) var members: [(name: String, isRequired: Bool, shape: Shape)] = []
 
@@ -39,7 +39,7 @@ struct Shape: Sendable, ExpressibleByDictionaryLiteral {
         return parts.merging([name: .object(keywords)]) { _, own in own }
     }
 
-    // MARK: Making shapes
+    // MARK: Constructors
 
     static let text = Shape(keywords: ["type": "string"])
     static let texts = list(text)
@@ -60,12 +60,12 @@ struct Shape: Sendable, ExpressibleByDictionaryLiteral {
     static func either(_ shapes: Shape...) -> Shape {
         Shape(keywords: ["anyOf": .array(shapes.map(\.json))], of: shapes)
     }
-    /// For a shape that contains itself.
+    /// Refers to a named shape. Needed for recursive shapes.
     static func reference(_ name: String) -> Shape {
         Shape(keywords: ["$ref": .string("#/components/schemas/\(name)")])
     }
 
-    // MARK: Changing them
+    // MARK: Modifiers
 
     func named(_ name: String) -> Shape {
         var shape = self
@@ -73,7 +73,7 @@ struct Shape: Sendable, ExpressibleByDictionaryLiteral {
         return shape
     }
 
-    /// This object with the members of another, which replace those of the same name.
+    /// Returns this object with the fields of `more` added. They replace existing fields with the same name.
     func adding(_ more: Shape) -> Shape {
         Shape(members: members.filter { own in !more.members.contains { $0.name == own.name } } + more.members)
     }

@@ -1,16 +1,18 @@
 import Operations
 
-/// The shapes that routes of several subjects take or give.
+/// The shapes that several groups of routes use.
 extension Shape {
     static let tier = Shape.choice(["short", "mid", "long"]).named("Tier")
     static let relation = Shape.choice(Validation.relations).named("Relation")
     static let priority = Shape.integer.range(1...10)
     static let confidence = Shape.number.range(0...1)
-    static let position = Shape.text.note("A namespace. Only what is visible from there exists for the request.")
-    static let writtenTime = Shape.text.note("RFC 3339, a date, or seconds since 1970. Without an offset it is UTC.")
-    static let cursor = Shape.text.note("Empty for the first page, then `next` of the last one. Not with `offset`.")
-    static let next = Shape.text.orNull.note("Given when `cursor` was sent; null on the last page.")
-    static let dryRun = Shape.flag.note("Changes nothing, and says what would be changed.")
+    static let position = Shape.text.note("The viewing namespace. The request sees only memories visible from it.")
+    static let writtenTime = Shape.text.note(
+        "RFC 3339, a date, or seconds since 1970. A time without an offset is UTC.")
+    static let cursor = Shape.text.note(
+        "Empty for the first page, then the previous page's `next`. Cannot be combined with `offset`.")
+    static let next = Shape.text.orNull.note("Present if `cursor` was sent; null on the last page.")
+    static let dryRun = Shape.flag.note("Report what would change without changing anything.")
     static let ifMatch: Shape = ["If-Match?": .text.note("An ETag. The request is refused if the version differs.")]
 
     static let failureMembers: Shape = [
@@ -25,7 +27,7 @@ extension Shape {
         "id": .text, "tier": .tier, "namespace": .text, "title": .text, "content": .text, "tags": .texts,
         "priority": .integer, "confidence": .number, "source": .text, "access_count": .integer, "created_at": .time,
         "updated_at": .time, "last_accessed_at?": .time, "expires_at?": .time, "metadata": .anyObject,
-        "attested?": .text.note("The signer whose signature holds."),
+        "attested?": .text.note("The signer whose signature was verified."),
     ]).named("Memory")
 
     private static let scoreParts = object([
@@ -49,6 +51,6 @@ extension Shape {
     ]).named("PendingAction")
     static let pendingStatus = Shape.choice(["pending", "approved", "rejected"]).named("PendingStatus")
 
-    /// Gives a literal its type, so that a call can follow it.
+    /// Gives a dictionary literal the type `Shape`, so that methods can be chained on it.
     static func object(_ shape: Shape) -> Shape { shape }
 }

@@ -1,6 +1,6 @@
 import Operations
 
-/// Describes export, import, and what stores of v0.6.3 exchange.
+/// The OpenAPI descriptions of the export, import and v0.6.3 sync routes.
 enum TransferDescriptions {
     private static let rows = Shape.list(.anyObject)
 
@@ -8,7 +8,7 @@ enum TransferDescriptions {
         "created_at": .time, "valid_from?": .time, "valid_until?": .time, "observed_by?": .text,
     ]).named("ExportedLink")
 
-    /// The lists that a client passes on unread are left open.
+    /// The lists of an export. Those that clients only pass through are described as arbitrary objects.
     private static let lists: Shape = [
         "memories": .list(.memory), "links?": .list(link), "format_version?": .count, "archived?": rows,
         "archived_links?": rows, "link_history?": rows, "link_signatures?": rows, "aliases?": rows, "standards?": rows,
@@ -23,7 +23,7 @@ enum TransferDescriptions {
 
     private static let imported = Shape.object([
         "imported": .count, "links": .count, "errors": .texts,
-        "merged": Shape.map(.text).note("From the id of a row to that of the memory which had its title."),
+        "merged": Shape.map(.text).note("Maps the id of each merged row to the id of the memory with the same title."),
         "created?": .count, "replaced?": .count, "skipped?": .count, "unchanged?": .count, "notes?": .texts,
     ]).named("ImportReport")
 
@@ -53,15 +53,15 @@ enum TransferDescriptions {
 
     static let all: [RouteDescription] = [
         RouteDescription(
-            "GET /api/v1/export", "exportAll", "Read everything, as of one moment", answers: [200: export]),
+            "GET /api/v1/export", "exportAll", "Export a point-in-time snapshot of all data", answers: [200: export]),
         RouteDescription(
-            "POST /api/v1/import", "importExport", "Take in an export of up to \(ImportBatch.memoriesMax) memories",
+            "POST /api/v1/import", "importExport", "Import an export of up to \(ImportBatch.memoriesMax) memories",
             query: conflict, body: export, answers: [200: imported]),
         RouteDescription(
-            "POST /cluster/v1/import", "importRows", "Take in the rows of a database of v0.6.3, skipping bad ones",
+            "POST /cluster/v1/import", "importRows", "Import the rows of a v0.6.3 database, skipping invalid ones",
             query: conflict, body: export, answers: [200: imported]),
         RouteDescription(
-            "POST /api/v1/sync/push", "pushChanges", "Take the changes of a federated store", body: push,
+            "POST /api/v1/sync/push", "pushChanges", "Receive changes from a federated store", body: push,
             answers: [200: pushed]),
         RouteDescription(
             "GET /api/v1/sync/since", "listChanged", "List the memories that changed after a time",

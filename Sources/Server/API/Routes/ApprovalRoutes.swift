@@ -2,7 +2,7 @@ import HTTPServer
 import JSON
 import Operations
 
-/// Agents, and actions that wait for approval.
+/// The routes for agent registration and for actions that await approval.
 enum ApprovalRoutes {
     static let all = [
         Route("GET", "/api/v1/agents", .read, agents),

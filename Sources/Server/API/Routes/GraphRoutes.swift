@@ -1,9 +1,9 @@
 import APICodec
-/// Links, the knowledge graph, entities and contradictions.
 import HTTPServer
 import JSON
 import Operations
 
+/// The routes for links, the knowledge graph, entities and contradictions.
 enum GraphRoutes {
     static let all = [
         Route("POST", "/api/v1/links", .write, link),
@@ -27,11 +27,12 @@ enum GraphRoutes {
     }
 
     private static func unlink(_ call: RouteCall) async throws -> APIResponse {
-        // A client may send the link as it has read it, with its time.
+        // Accept the extra fields of a link as it was read, such as `created_at`, because clients may send it back as
+        // is.
         let fields = try call.understood(
             body: ["source_id", "target_id", "relation", "created_at", "attested", "signature"], needsBody: true)
         if fields.value("relation")?.isNull == true {
-            throw APIFailure.bad("relation is null: name one, or leave it out for all")
+            throw APIFailure.bad("relation must not be null: specify one, or omit it to remove all relations")
         }
         let key = try fields.linkKey(relationDefault: relationDefault)
         let result = try await call.operations.unlink(
@@ -58,7 +59,7 @@ enum GraphRoutes {
 
     private static func invalidate(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.body()
-        if try call.isDryRun(fields) { throw APIFailure.bad("this request has no dry_run, so nothing was done") }
+        if try call.isDryRun(fields) { throw APIFailure.bad("this route does not support dry_run; nothing was done") }
         let key = try fields.linkKey()
         let result = try await call.operations.invalidate(
             key, until: fields.time("valid_until", isEnd: true), call.caller(fields))
@@ -116,9 +117,10 @@ enum GraphRoutes {
         let pairs = ListMember(.loaded(found.value.pairs)) {
             $0.value(json($1.key).adding("synthesized", .bool($1.isSynthesized)))
         }
-        let isCut = found.value.memories.continuation != nil || found.value.pairs.count >= MemoryOperations.pairsMax
+        let isTruncated =
+            found.value.memories.continuation != nil || found.value.pairs.count >= MemoryOperations.pairsMax
         return try await call.answer(
-            isCut ? ["truncated": true] : [:],
+            isTruncated ? ["truncated": true] : [:],
             lists: ["links": pairs, "memories": ListMember(found.value.memories.rows)], at: found.stamp)
     }
 
@@ -128,7 +130,8 @@ enum GraphRoutes {
 }
 
 extension BodyFields {
-    /// - Parameter relationDefault: nil requires the relation.
+    /// Reads the source, target and relation of a link.
+    /// - Parameter relationDefault: The relation to use if none is given. If nil, the field is required.
     func linkKey(relationDefault: String? = nil) throws -> LinkKey {
         try LinkKey(
             sourceID: requiredText("source_id"), targetID: requiredText("target_id"),

@@ -3,7 +3,7 @@ import HTTPServer
 import JSON
 import Operations
 
-/// Health, capabilities, statistics and metrics, as v0.6.3 shows them.
+/// The v0.6.3 routes for health, capabilities, statistics and metrics.
 enum InfoRoutes {
     static let all = [
         Route("GET", "/api/v1/health", .open, health),
@@ -25,7 +25,7 @@ enum InfoRoutes {
             ])
     }
 
-    /// The families are sorted by name: the compatible ones, then this server's own.
+    /// Returns all metrics, sorted by name: the v0.6.3 families first, then Mneme's own.
     private static func metrics(_ call: RouteCall) async throws -> APIResponse {
         var text = PrometheusText()
         CompatibleMetrics.write(memories: await call.operations.memoryCount(call.caller), to: &text)

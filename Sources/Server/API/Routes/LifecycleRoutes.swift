@@ -3,7 +3,7 @@ import HTTPServer
 import JSON
 import Operations
 
-/// Forgetting, consolidating, collecting, and the archive.
+/// The routes for forget, consolidate, expiry collection and the archive.
 enum LifecycleRoutes {
     static let all = [
         Route("POST", "/api/v1/forget", .write, forget),
@@ -18,14 +18,14 @@ enum LifecycleRoutes {
 
     private static func forget(_ call: RouteCall) async throws -> APIResponse {
         let request = call.request
-        // One SDK sends the conditions as a query without a body.
+        // One v0.6.3 SDK sends the conditions in the query string, without a body.
         let isQuery = request.body.isEmpty && request.headers["content-type"] == nil && request.rawQuery != nil
         let known = ["namespace", "pattern", "tier", "tags", "dry_run"]
         let fields = try call.understood(query: known, body: known, needsBody: !isQuery, refusesNull: true)
         func text(_ key: String) throws -> String? { try fields.optionalText(key) ?? call.query.text(key) }
         let isList = fields.value("tags")?.arrayValue != nil
         let tags: [String]? = isList ? try fields.texts("tags") : try text("tags").map { [$0] }
-        if tags?.isEmpty == true { throw APIFailure.bad("tags is empty: name one, or leave it out") }
+        if tags?.isEmpty == true { throw APIFailure.bad("tags must not be empty: specify a tag, or omit the field") }
         let (tier, isDryRun) = try (fields.optionalTier("tier") ?? call.query.tier("tier"), call.isDryRun(fields))
         let result = try await call.operations.forget(
             namespace: text("namespace"), tier: tier, pattern: text("pattern"), tags: tags ?? [], isDryRun: isDryRun,
@@ -50,7 +50,8 @@ enum LifecycleRoutes {
             let result = try await call.operations.collectExpired(isDryRun: isDryRun, call.caller)
             return result.answer(counting: "expired_deleted", isDryRun: isDryRun)
         } catch {
-            // Released clients collect before their reads, and would fail on an error.
+            // Report a deferred collection as success. Released clients collect before they read, and would fail on an
+            // error.
             guard case .conflict(let reason) = error.reason else { throw error }
             return .json(
                 200, JSONValue.object(JSONObject([("deferred", .string(reason)), ("expired_deleted", 0)])).encoded())

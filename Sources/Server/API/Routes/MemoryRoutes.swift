@@ -1,9 +1,9 @@
 import APICodec
-/// The routes under `/memories`.
 import HTTPServer
 import JSON
 import Operations
 
+/// The routes under `/api/v1/memories`.
 enum MemoryRoutes {
     static let all = [
         Route("GET", "/api/v1/memories", .read, list),
@@ -46,7 +46,7 @@ enum MemoryRoutes {
 
     private static func createMany(_ call: RouteCall) async throws -> APIResponse {
         let sent = try JSONBody.json(call.request)
-        // One SDK wraps the array.
+        // One v0.6.3 SDK wraps the array in an object.
         let body = sent["memories"] ?? sent
         guard let elements = body.arrayValue else {
             throw APIFailure.shape(BodyFields.mismatch(body, expected: "a sequence"))
@@ -59,7 +59,8 @@ enum MemoryRoutes {
     private static func show(_ call: RouteCall) async throws -> APIResponse {
         let found = try await call.operations.memory(id: call.parameter, call.caller)
         let (memory, links) = found.value
-        // The memory's own fields stand beside `memory` and `links`, where SDKs of v0.6.3 look for them.
+        // The memory's fields are repeated at the top level, next to `memory` and `links`, because v0.6.3 SDKs read
+        // them there.
         return try await call.answer(weightBytes: 2 * memory.weightBytes + links.weightBytes, at: found.stamp) {
             writer in
             writer.memory(memory) { writer in
@@ -129,7 +130,7 @@ enum MemoryRoutes {
         return (input, agentID)
     }
 
-    /// This is on the path of every store, so it builds no tree.
+    /// Encodes the response to a store. It builds no JSON tree, because every store request uses it.
     private static func json(_ stored: StoredMemory, _ input: CreateInput) -> [UInt8] {
         var writer = JSONWriter(capacity: input.title.utf8.count + 256)
         writer.beginObject()

@@ -1,9 +1,10 @@
 import APICodec
-/// Messages, subscriptions and the start of a session, in the forms of v0.6.3's server and of its SDKs.
 import HTTPServer
 import JSON
 import Operations
 
+/// The routes for messages, subscriptions and session start. They accept the field names of both the v0.6.3 server and
+/// its SDKs.
 enum MessageRoutes {
     static let all = [
         Route("POST", "/api/v1/notify", .notify, notify, terms: .idempotency),
@@ -13,7 +14,7 @@ enum MessageRoutes {
         Route("GET", "/api/v1/subscriptions", .read, subscriptions),
         Route("POST", "/api/v1/session/start", .read, startSession),
     ]
-    /// The SDKs of v0.6.3 call this although their server did not have it.
+    /// A route that the v0.6.3 SDKs call, although the v0.6.3 server does not have it.
     static let ofSDKs = [Route("DELETE", "/api/v1/subscriptions/{id}", .write, unsubscribe)]
 
     private static func notify(_ call: RouteCall) async throws -> APIResponse {
@@ -24,7 +25,7 @@ enum MessageRoutes {
             try fields.optionalText("payload") ?? fields.optionalText("content") ?? fields.optionalText("body")
         let priority = try fields.optionalInteger64("priority") ?? 5
         let (tierName, caller) = try (fields.text("tier", default: Tier.mid.name), claimant(fields, call))
-        // v0.6.3 looks at the target first.
+        // v0.6.3 validates the target first.
         if let problem = Validation.agentID(target) { throw APIFailure.bad(problem) }
         guard let payload else { throw APIFailure.bad("payload or content is required") }
         guard let tier = Tier(name: tierName) else {
@@ -79,15 +80,15 @@ enum MessageRoutes {
         input.secret = try fields.optionalText("secret")
         input.namespaceFilter = try fields.optionalText("namespace_filter")
         input.agentFilter = try fields.optionalText("agent_filter")
-        // An array is what SDKs send; only they get one back.
+        // The SDKs send `events` as an array. The response uses the same type as the request.
         let isArray = fields.value("events")?.arrayValue != nil
         let names = isArray ? try fields.texts("events") : [try fields.text("events", default: input.events)]
         if !names.isEmpty { input.events = names.joined(separator: ",") }
         let result = try await call.operations.subscribe(input, claimant(fields, call))
         let made = result.value
-        let kept = Validation.eventNames(input.events)
+        let eventNames = Validation.eventNames(input.events)
         let events: JSONValue =
-            isArray ? .strings(kept) : .string(kept.joined(separator: ","))
+            isArray ? .strings(eventNames) : .string(eventNames.joined(separator: ","))
         let body: JSONValue = [
             "agent_filter": .nullable(made.agentFilter), "agent_id": .string(made.agentFilter ?? made.createdBy),
             "created_by": .string(made.createdBy), "events": events, "id": .string(made.id),
@@ -111,7 +112,7 @@ enum MessageRoutes {
             at: found.stamp)
     }
 
-    /// The caller with the claim of the body, or else that of the query.
+    /// Returns the caller with the `agent_id` claim from the body, or else from the query.
     private static func claimant(_ fields: BodyFields, _ call: RouteCall) throws -> Caller {
         let claimed = try fields.text("agent_id", default: "")
         return call.caller.claiming(claimed.isEmpty ? try call.query.text("agent_id") : claimed)

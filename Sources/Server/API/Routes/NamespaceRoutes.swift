@@ -1,9 +1,9 @@
 import APICodec
-/// Namespaces and their standards. A standard's namespace stands in the path, or else in the query or body.
 import HTTPServer
 import JSON
 import Operations
 
+/// The routes for namespaces and their standards. The namespace comes from the path, or else from the query or body.
 enum NamespaceRoutes {
     static let all = [
         Route("GET", "/api/v1/namespaces", .read, list),
@@ -78,7 +78,8 @@ enum NamespaceRoutes {
     }
 }
 
-/// The body of a standard, at the top level or nested under `standard`; inner values win.
+/// The fields of a set-standard request, given at the top level or nested under `standard`. Nested values take
+/// precedence.
 private struct StandardInput {
     var namespace: String?
     var id: String?

@@ -1,9 +1,9 @@
 import APICodec
-/// Search, recall in its two forms, and the check for duplicates.
 import HTTPServer
 import JSON
 import Operations
 
+/// The routes for search, recall (GET and POST) and the duplicate check.
 enum SearchRoutes {
     static let all = [
         Route("GET", "/api/v1/search", .read, search),
@@ -21,7 +21,7 @@ enum SearchRoutes {
             agentID: query.text("agent_id"), asAgent: query.text("as_agent"))
         let page = try await call.operations.search(search, call.caller)
         let rows = ListMember(page.value.rows)
-        // An SDK of v0.6.3 looks for the rows under `memories`.
+        // The rows are repeated under `memories`, because one v0.6.3 SDK reads them there.
         return try await call.answer(
             ["count": .count(page.value.count), "query": .string(search.text)],
             lists: ["memories": rows, "results": rows], at: page.stamp)
@@ -29,42 +29,43 @@ enum SearchRoutes {
 
     private static func recallByQuery(_ call: RouteCall) async throws -> APIResponse {
         let query = call.query
-        // In this form an absent context is the same as a blank one.
-        var asked = try RecallQuery(context: query.text("context") ?? "", namespace: query.text("namespace"))
-        asked.limit = try query.unsigned("limit") ?? asked.limit
-        asked.tags = try query.text("tags").map { [$0] } ?? []
-        asked.since = try query.time("since")
-        asked.until = try query.time("until", isEnd: true)
-        asked.asAgent = try query.text("as_agent")
-        asked.budgetTokens = try query.unsigned("budget_tokens")
-        asked.ranking = try query.text("ranking").map(ranking) ?? asked.ranking
-        asked.tier = try query.tier("tier")
-        asked.wantsPassages = try query.bool("snippet") ?? false
-        if try query.bool("subtree") == true { asked.reach = .subtree }
+        // In the GET form, a missing context is treated as an empty one.
+        var recallQuery = try RecallQuery(context: query.text("context") ?? "", namespace: query.text("namespace"))
+        recallQuery.limit = try query.unsigned("limit") ?? recallQuery.limit
+        recallQuery.tags = try query.text("tags").map { [$0] } ?? []
+        recallQuery.since = try query.time("since")
+        recallQuery.until = try query.time("until", isEnd: true)
+        recallQuery.asAgent = try query.text("as_agent")
+        recallQuery.budgetTokens = try query.unsigned("budget_tokens")
+        recallQuery.ranking = try query.text("ranking").map(ranking) ?? recallQuery.ranking
+        recallQuery.tier = try query.tier("tier")
+        recallQuery.wantsPassages = try query.bool("snippet") ?? false
+        if try query.bool("subtree") == true { recallQuery.reach = .subtree }
         return try await recall(
-            asked, explains: query.bool("explain"), touches: query.bool("touch"), reranks: query.bool("rerank"), call)
+            recallQuery, explains: query.bool("explain"), touches: query.bool("touch"), reranks: query.bool("rerank"),
+            call)
     }
 
     private static func recallByBody(_ call: RouteCall) async throws -> APIResponse {
         let fields = try call.body()
-        var asked = try RecallQuery(
+        var recallQuery = try RecallQuery(
             context: fields.requiredText("context"), namespace: fields.optionalText("namespace"))
-        asked.limit = try fields.optionalUnsigned("limit") ?? asked.limit
+        recallQuery.limit = try fields.optionalUnsigned("limit") ?? recallQuery.limit
         if case .array = fields.value("tags") {
-            asked.tags = try fields.texts("tags")
+            recallQuery.tags = try fields.texts("tags")
         } else {
-            asked.tags = try fields.optionalText("tags").map { [$0] } ?? []
+            recallQuery.tags = try fields.optionalText("tags").map { [$0] } ?? []
         }
-        asked.since = try fields.time("since")
-        asked.until = try fields.time("until", isEnd: true)
-        asked.asAgent = try fields.optionalText("as_agent")
-        asked.budgetTokens = try fields.optionalUnsigned("budget_tokens")
-        asked.ranking = try fields.optionalText("ranking").map(ranking) ?? asked.ranking
-        asked.tier = try fields.optionalTier("tier")
-        asked.wantsPassages = try fields.optionalBool("snippet") ?? false
-        if try fields.optionalBool("subtree") == true { asked.reach = .subtree }
+        recallQuery.since = try fields.time("since")
+        recallQuery.until = try fields.time("until", isEnd: true)
+        recallQuery.asAgent = try fields.optionalText("as_agent")
+        recallQuery.budgetTokens = try fields.optionalUnsigned("budget_tokens")
+        recallQuery.ranking = try fields.optionalText("ranking").map(ranking) ?? recallQuery.ranking
+        recallQuery.tier = try fields.optionalTier("tier")
+        recallQuery.wantsPassages = try fields.optionalBool("snippet") ?? false
+        if try fields.optionalBool("subtree") == true { recallQuery.reach = .subtree }
         return try await recall(
-            asked, explains: fields.optionalBool("explain"), touches: fields.optionalBool("touch"),
+            recallQuery, explains: fields.optionalBool("explain"), touches: fields.optionalBool("touch"),
             reranks: fields.optionalBool("rerank"), call)
     }
 
@@ -77,9 +78,10 @@ enum SearchRoutes {
     }
 
     private static func recall(
-        _ asked: RecallQuery, explains: Bool?, touches: Bool?, reranks: Bool?, _ call: RouteCall
+        _ recallQuery: RecallQuery, explains: Bool?, touches: Bool?, reranks: Bool?, _ call: RouteCall
     ) async throws -> APIResponse {
-        let found = try await call.operations.recall(asked, touches: touches ?? true, reranks: reranks, call.caller)
+        let found = try await call.operations.recall(
+            recallQuery, touches: touches ?? true, reranks: reranks, call.caller)
         let hits = found.value.hits
         var fields: JSONValue = [
             "count": .count(hits.count), "mode": found.value.mode,
@@ -90,11 +92,11 @@ enum SearchRoutes {
             for hit in hits {
                 writer.memory(
                     hit.memory, score: hit.score, explain: explains == true ? found.value.explanation(of: hit) : nil,
-                    snippet: asked.wantsPassages ? hit.snippet : nil)
+                    snippet: recallQuery.wantsPassages ? hit.snippet : nil)
             }
         }
         return try await call.answer(
-            fields.adding("budget_tokens", asked.budgetTokens.map { .count($0) }), lists: ["memories": rows],
+            fields.adding("budget_tokens", recallQuery.budgetTokens.map { .count($0) }), lists: ["memories": rows],
             at: found.stamp)
     }
 

@@ -1,12 +1,13 @@
 import APICodec
-/// How nodes of v0.6.3 tell this one of their changes, and ask for its own.
 import HTTPServer
 import JSON
 import Operations
 
+/// The v0.6.3 sync routes, through which peers push their changes and pull this store's changes.
 enum SyncRoutes {
     static let all = [
-        // A peer's `Idempotency-Key` names the memory, in any script, and comes again with each change of it.
+        // Ignore `Idempotency-Key`. A peer sends the memory's id in it, which may be non-ASCII and repeats for each
+        // change.
         Route("POST", "/api/v1/sync/push", .sync, push, terms: .ignored),
         Route("GET", "/api/v1/sync/since", .sync, since, terms: .consistency),
     ]
@@ -18,15 +19,18 @@ enum SyncRoutes {
         return result.answer(200, report.adding("store_id", push.storeID == nil ? nil : storeID(call)))
     }
 
-    /// Only other Mneme stores are shown the id, so that responses to v0.6.3 keep their exact fields.
+    /// Returns this store's id. It is sent only to other Mneme stores, so that responses to v0.6.3 keep their exact
+    /// fields.
     private static func storeID(_ call: RouteCall) -> JSONValue? {
         call.operations.peers?.storeID().map { .string($0) }
     }
 
     private static func since(_ call: RouteCall) async throws -> APIResponse {
-        let (asked, limit, _) = try (call.query.text("since"), call.query.unsigned("limit"), call.query.text("peer"))
-        let since = asked.flatMap { WrittenTime($0, hasFormBlanks: true)?.text }
-        if since == nil, asked?.isEmpty == false {
+        let (sinceText, limit, _) = try (
+            call.query.text("since"), call.query.unsigned("limit"), call.query.text("peer")
+        )
+        let since = sinceText.flatMap { WrittenTime($0, hasFormBlanks: true)?.text }
+        if since == nil, sinceText?.isEmpty == false {
             throw APIFailure.bad("invalid `since` parameter — expected RFC 3339 timestamp")
         }
         let afterID = try call.query.text("after_id")
@@ -35,7 +39,7 @@ enum SyncRoutes {
         let fields: JSONValue = [
             "count": .count(memories.count), "earliest_updated_at": .nullable(memories.first?.updatedAt),
             "latest_updated_at": .nullable(memories.last?.updatedAt), "limit": .count(found.value.limit),
-            "updated_since": .nullable(asked),
+            "updated_since": .nullable(sinceText),
         ]
         let revivals = found.value.revivals
         return try await call.answer(
@@ -45,7 +49,8 @@ enum SyncRoutes {
             lists: ["memories": ListMember(.loaded(memories)) { $0.memory($1.forPeers) }], at: found.stamp)
     }
 
-    /// A field of the wrong type refuses the whole body; an item with an invalid value is only skipped, later.
+    /// Decodes a push. A field of the wrong type rejects the whole body, whereas an item with an invalid value is
+    /// skipped later.
     private static func decode(_ fields: BodyFields) throws -> PeerPush {
         func items(_ name: String, isRequired: Bool = false) throws -> [BodyFields] {
             try fields.elements(name, isRequired: isRequired).enumerated().map {

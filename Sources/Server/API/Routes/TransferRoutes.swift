@@ -1,15 +1,16 @@
 import APICodec
-/// Export and import.
 import HTTPServer
 import JSON
 import Operations
 
+/// The export and import routes.
 enum TransferRoutes {
     static let all = [
         Route("GET", "/api/v1/export", .read, export),
         Route("POST", "/api/v1/import", .write, importExported),
     ]
-    /// `mneme import` sends the rows of a v0.6.3 database here, with everything that its JSON form leaves out.
+    /// The route to which `mneme import` sends the rows of a v0.6.3 database, including data that a v0.6.3 JSON export
+    /// omits.
     static let ofDatabases = [Route("POST", "/cluster/v1/import", .write, importDatabase)]
 
     private static func export(_ call: RouteCall) async throws -> APIResponse {
@@ -35,12 +36,12 @@ enum TransferRoutes {
             throw APIFailure.bad("import limited to \(ImportBatch.linksMax) links")
         }
         var batch = ImportBatch(allowsAnySource: fields.present("format_version") != nil)
-        for (place, element) in memories.enumerated() {
-            let row = try BodyFields(ImportedFields.plain(element), place: "memories[\(place)]")
+        for (index, element) in memories.enumerated() {
+            let row = try BodyFields(ImportedFields.plain(element), place: "memories[\(index)]")
             batch.add(try MemoryFields.memory(row, fillsIn: true))
         }
-        for (place, element) in links.enumerated() {
-            let row = try BodyFields(element, place: "links[\(place)]")
+        for (index, element) in links.enumerated() {
+            let row = try BodyFields(element, place: "links[\(index)]")
             _ = try row.requiredStoredTime("created_at")
             batch.add(try row.link())
         }
@@ -51,7 +52,7 @@ enum TransferRoutes {
         let fields = try body(call)
         var batch = ImportBatch(allowsAnySource: true)
         for row in try rows(fields, "memories", max: ImportBatch.memoriesMax) {
-            // One row of the wrong shape holds up none of the others.
+            // A malformed row is reported without affecting the others.
             do { batch.add(try MemoryFields.memory(row, fillsIn: true)) } catch {
                 batch.errors.append(error.shapeReason)
             }
@@ -60,7 +61,7 @@ enum TransferRoutes {
         return try await take(batch, fields, call)
     }
 
-    /// Adds the lists that the export of v0.6.3 does not have.
+    /// Adds the lists that a v0.6.3 export does not contain.
     private static func addRest(of fields: BodyFields, to batch: inout ImportBatch) throws {
         let few = ImportBatch.memoriesMax
         let many = ImportBatch.linksMax
@@ -83,7 +84,8 @@ enum TransferRoutes {
         for (row, value) in try zip(rows(fields, "pending", max: few), fields.elements("pending", isRequired: false)) {
             try PendingFields.check(row)
             guard let pending = PendingFields.pending(value) else {
-                batch.errors.append("pending action \(Validation.shortened(try row.requiredText("id"))): it is invalid")
+                batch.errors.append(
+                    "pending action \(Validation.shortened(try row.requiredText("id"))): invalid fields")
                 continue
             }
             var request = MovedRows.Request(pending)
@@ -113,21 +115,21 @@ enum TransferRoutes {
     }
 
     private static func body(_ call: RouteCall) throws -> BodyFields {
-        let fields = try BodyFields(JSONBody.json(call.request, hint: "`mneme import FILE` takes files of any size"))
+        let fields = try BodyFields(JSONBody.json(call.request, hint: "`mneme import FILE` accepts files of any size"))
         if let version = try fields.optionalUnsigned("format_version"), version > Export.formatVersion {
             throw APIFailure.bad(
-                "format_version \(version) is newer than this build, which reads \(Export.formatVersion)")
+                "format_version \(version) is newer than this build supports (up to \(Export.formatVersion))")
         }
-        if try call.isDryRun(fields) { throw APIFailure.bad("an import has no dry_run, so nothing was done") }
+        if try call.isDryRun(fields) { throw APIFailure.bad("import does not support dry_run; nothing was done") }
         return fields
     }
 
     private static func rows(_ fields: BodyFields, _ key: String, max: Int) throws -> [BodyFields] {
         let elements = try fields.elements(key, isRequired: false)
         if elements.count > max { throw APIFailure.bad("import limited to \(max) \(key) per request") }
-        return try elements.enumerated().map { place, element in
-            // A file comes in many requests, so its rows are known by their ids.
-            let name = element["id"]?.stringValue.map(Validation.shortened) ?? "\(key)[\(place)]"
+        return try elements.enumerated().map { index, element in
+            // Identify rows by id in errors. A file is split across many requests, so an index would be meaningless.
+            let name = element["id"]?.stringValue.map(Validation.shortened) ?? "\(key)[\(index)]"
             return try BodyFields(ImportedFields.plain(element), place: name)
         }
     }
@@ -173,7 +175,7 @@ extension BodyFields {
             throw APIFailure.bad("secret_hash must be 64 hexadecimal digits")
         }
         var hash: [UInt8] = []
-        for place in stride(from: 0, to: digits.count, by: 2) { hash.append(digits[place] << 4 | digits[place + 1]) }
+        for index in stride(from: 0, to: digits.count, by: 2) { hash.append(digits[index] << 4 | digits[index + 1]) }
         return try SubscribeCommand(
             id: requiredText("id"), url: requiredText("url"), events: requiredText("events"), secretHash: hash,
             namespaceFilter: optionalText("namespace_filter"), agentFilter: optionalText("agent_filter"),

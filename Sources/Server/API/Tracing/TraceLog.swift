@@ -2,11 +2,11 @@ import Logging
 import Operations
 import Synchronization
 
-/// Writes one line of the node's log for each traced request.
+/// Writes one log line for each traced request.
 ///
-/// The line has the pattern of the route and never its path or query, which may hold a key or a memory's words.
+/// The line contains the route pattern, but never the path or query, which may contain an API key or memory text.
 public final class TraceLog: Sendable {
-    /// Whoever reaches the port can ask for a line, and the log may share its disk with the store.
+    /// The rate limit for trace lines. Any client can trigger one, and the log may share a disk with the store.
     static let linesPerSecondMax = 1_000
 
     private struct Window {
@@ -19,14 +19,14 @@ public final class TraceLog: Sendable {
     private let leadership: @Sendable () -> (term: UInt64, leaderID: UInt64?)
     private let window = Mutex(Window())
 
-    /// - Parameter leadership: what this node knows of it at the moment.
+    /// - Parameter leadership: Returns the current term and leader, as known to this node.
     public init(logger: Logger, leadership: @escaping @Sendable () -> (term: UInt64, leaderID: UInt64?)) {
         self.logger = logger
         self.leadership = leadership
     }
 
     func write(_ trace: TracedRequest, _ match: Router.Match, _ status: Int, at now: ContinuousClock.Instant = .now) {
-        // Of a trace that its caller does not record, only a failure is of interest.
+        // An unsampled trace is logged at info level only if the request failed with a server error.
         let level: Logger.Level = trace.isSampled || status >= 500 ? .info : .debug
         guard level >= logger.logLevel, let skipped = admit(at: now) else { return }
         let (term, leaderID) = leadership()
@@ -37,7 +37,7 @@ public final class TraceLog: Sendable {
         ]
         if case .route(let route, _, _) = match { fields["route"] = route.label.debugDescription }
         fields["leader"] = leaderID.map { "\($0)" }
-        // The quotes keep a caller from writing fields of its own into the line.
+        // Quote the value, so that a client cannot inject its own fields into the line.
         fields["tracestate"] = trace.state?.debugDescription
         let indexes = trace.entries.indexes
         fields["index"] = indexes.written.map { "\($0.upperBound)" }
@@ -47,10 +47,14 @@ public final class TraceLog: Sendable {
         logger.log(level: level, "request", metadata: fields.mapValues { .string($0) })
     }
 
-    /// - Returns: how many lines were skipped before this one; nil when this one is skipped too.
+    /// Applies the rate limit. Returns the number of lines skipped before this one, or nil if this one must be skipped
+    /// too.
     private func admit(at now: ContinuousClock.Instant) -> Int? {
         window.withLock { window in
-            if now - window.start >= .seconds(1) { (window.start, window.lines) = (now, 0) }
+            if now - window.start >= .seconds(1) {
+                window.start = now
+                window.lines = 0
+            }
             guard window.lines < Self.linesPerSecondMax else {
                 window.skipped += 1
                 return nil

@@ -1,16 +1,16 @@
 import HTTPServer
 import Operations
 
-/// A request that belongs to a trace, by the headers of W3C Trace Context.
+/// The trace context of a request, parsed from its W3C Trace Context headers.
 ///
-/// Headers that are not valid are ignored, as the standard asks: tracing never makes a request fail.
+/// Invalid headers are ignored, as the standard requires, so tracing never makes a request fail.
 struct TracedRequest: Sendable {
-    /// The standard asks that at least so much of `tracestate` be kept.
+    /// The minimum length of `tracestate` that the standard asks implementations to retain.
     private static let stateBytesMax = 512
     private static let parentBytes = 55
 
     let traceID: String
-    /// The caller's span.
+    /// The id of the caller's span.
     let parentID: String
     let isSampled: Bool
     let state: String?
@@ -19,10 +19,10 @@ struct TracedRequest: Sendable {
 }
 
 extension TracedRequest {
-    /// Without `traceparent` this is one look at the names of the headers.
+    /// Returns nil without a valid `traceparent`. For an untraced request, this costs one scan of the header names.
     init?(_ headers: APIHeaders) {
         guard let value = headers["traceparent"], headers.count("traceparent") == 1 else { return nil }
-        // A later version may append fields, and is read as far as version 00 goes.
+        // A later version may append fields. Only the fields that version 00 defines are parsed.
         let known = value.utf8.prefix(Self.parentBytes)
         let rest = value.utf8.dropFirst(Self.parentBytes)
         let fields = known.split(separator: UInt8(ascii: "-"), omittingEmptySubsequences: false).map {
@@ -39,16 +39,17 @@ extension TracedRequest {
         text.utf8.allSatisfy { "0123456789abcdef".utf8.contains($0) }
     }
 
-    /// The members of all `tracestate` headers, as many whole ones as fit. Only printable ASCII reaches the log.
+    /// Joins as many complete members of the `tracestate` headers as fit the limit. Members that are not printable
+    /// ASCII are dropped, to keep them out of the log.
     private static func state(_ headers: APIHeaders) -> String? {
-        var kept = ""
+        var joined = ""
         for field in headers.fields where ASCII.equalIgnoringCase(field.name, "tracestate") {
             for member in field.value.split(separator: ",").map({ WrittenText.trimmed(String($0)) }) {
                 guard member.utf8.allSatisfy({ $0 >= 0x20 && $0 < 0x7f }), member.contains("=") else { continue }
-                let longer = kept.isEmpty ? member : kept + "," + member
-                if longer.utf8.count <= stateBytesMax { kept = longer }
+                let longer = joined.isEmpty ? member : joined + "," + member
+                if longer.utf8.count <= stateBytesMax { joined = longer }
             }
         }
-        return kept.isEmpty ? nil : kept
+        return joined.isEmpty ? nil : joined
     }
 }

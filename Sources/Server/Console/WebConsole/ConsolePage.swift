@@ -1,14 +1,16 @@
 import CConsolePage
 import HTTPServer
 
-/// Serves the files of the console under `/console/`.
+/// Serves the static files of the web console under `/console/`.
 ///
-/// They hold no data, so they need no key. All that the page shows it asks for by public routes, with its visitor's key.
+/// The files contain no data, so they need no key. The page fetches everything through the public API, using the
+/// visitor's key.
 public enum ConsolePage {
     public static let path = "/console/"
 
-    /// The page may load and call its own node only. No inline script or style runs, no other page may frame it, and
-    /// browsers that know trusted types refuse every call that would turn a string into markup.
+    /// The Content-Security-Policy. The page can load from and connect to only its own node. Inline scripts, inline
+    /// styles and framing are blocked, and browsers that support Trusted Types reject any call that turns a string into
+    /// markup.
     static let contentPolicy = [
         "default-src 'none'", "script-src 'self'", "style-src 'self'", "img-src 'self'", "connect-src 'self'",
         "base-uri 'none'", "form-action 'none'", "frame-ancestors 'none'", "require-trusted-types-for 'script'",
@@ -23,7 +25,7 @@ public enum ConsolePage {
         return StaticFiles(contents)
     }()
 
-    /// - Returns: nil when the request is not for the console.
+    /// Returns the response to a console request, or nil if the request is not for the console.
     public static func respond(to request: APIRequest) -> APIResponse? {
         guard request.path.utf8.starts(with: path.utf8) else { return redirection(of: request) }
         var response = files.respond(to: request) ?? APIResponse(status: 404)
@@ -34,13 +36,14 @@ public enum ConsolePage {
         return response
     }
 
-    /// Leads a person who has typed too little to the page. For programs `/` stays unknown, as in v0.6.3.
+    /// Redirects `/console`, and a browser's request for `/`, to the console. For other clients `/` stays a 404, as in
+    /// v0.6.3.
     private static func redirection(of request: APIRequest) -> APIResponse? {
-        let isMeant =
+        let isForConsole =
             request.path == "/console"
             || (request.path == "/" && request.headers["accept"]?.hasPrefix("text/html") == true)
-        guard isMeant, request.method == "GET" || request.method == "HEAD" else { return nil }
-        // The place is relative, so that it holds behind a proxy that adds a prefix.
+        guard isForConsole, request.method == "GET" || request.method == "HEAD" else { return nil }
+        // The location is relative, so that it works behind a proxy that adds a path prefix.
         return APIResponse(status: 302, headers: APIHeaders([("location", "console/")]))
     }
 }

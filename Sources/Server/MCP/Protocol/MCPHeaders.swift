@@ -2,22 +2,23 @@ import Foundation
 import HTTPServer
 import Operations
 
-/// The headers of Streamable HTTP, which repeat parts of the body for proxies, and those that Mneme adds.
+/// The Streamable HTTP headers, which mirror parts of the body for proxies, and Mneme's own MCP header.
 public enum MCPHeaders {
-    /// Every answer of the door has this header, so that a proxy's page is not taken for one.
+    /// The header on every MCP response, which lets a client distinguish it from a proxy's error page.
     public static let outcome = "x-mneme-mcp"
 
+    /// The values of the `outcome` header, which indicate whether to retry.
     public enum Outcome: String, Sendable {
         case answered
-        /// Nothing was done, and another node or a later try may succeed.
+        /// Nothing was done. Another node or a later attempt may succeed.
         case unavailable
-        /// The same, but the write may have taken effect.
+        /// A retry may succeed, but the write may already have taken effect.
         case unknown
     }
 
     private static let encoding = (prefix: "=?base64?", suffix: "?=")
 
-    /// The headers that a client has to send with this request.
+    /// Returns the headers that a client must send with this request.
     public static func mirrors(of request: RPCMessage) -> [(name: String, value: String)] {
         guard request.isStateless else { return [] }
         var headers = [("MCP-Protocol-Version", Revision.stateless), ("Mcp-Method", request.method)]
@@ -30,16 +31,16 @@ public enum MCPHeaders {
     static func check(_ headers: APIHeaders, against request: RPCMessage) throws(RPCError) {
         let version = headers["mcp-protocol-version"]
         guard request.isStateless else {
-            // After a handshake clients name another version than they agreed on, or none.
+            // After a handshake, some clients send a different version than the negotiated one, or none.
             guard let version, request.method != "initialize", !Revision.withHandshake.contains(version) else { return }
             throw version == Revision.stateless
                 ? RPCMessage.missingMeta("protocolVersion") : Revision.unsupported(version)
         }
-        guard let asked = request.meta("protocolVersion")?.stringValue else { return }
-        // Some clients leave an older version in the header. Both are spoken here, so the body decides.
+        guard let requested = request.meta("protocolVersion")?.stringValue else { return }
+        // Some clients leave an older version in the header. Both versions are supported, so the body takes precedence.
         let isMixed = Revision.withHandshake.contains(version ?? "")
         var expected = [("Mcp-Method", request.method), ("Mcp-Name", subject(of: request))]
-        if !isMixed { expected.append(("MCP-Protocol-Version", asked)) }
+        if !isMixed { expected.append(("MCP-Protocol-Version", requested)) }
         for case (let name, let value?) in expected where !isMixed || headers[name] != nil {
             guard headers.count(name) == 1, headers[name].flatMap(decoded) == Array(value.utf8) else {
                 throw RPCError(.headerMismatch, "the header \(name) is missing, or differs from the body")

@@ -1,12 +1,13 @@
 import JSON
 
-/// What the server offers, and the answers that need no store.
+/// The tools, prompts and features that the MCP server offers, and the replies that need no store.
 ///
-/// `mneme mcp` gives these itself. Clients wait only seconds for their list of tools and never ask again, so it must not
-/// depend on a node that is starting or away.
+/// `mneme mcp` produces these replies locally. Clients wait only a few seconds for the tool list and never request it
+/// again, so it must not depend on a node that is starting or unreachable.
 public struct Offer: Sendable {
+    /// The set of tools that the server lists.
     public enum Profile: String, Sendable, CaseIterable {
-        /// Seven tools with their usual arguments, for little of a model's context.
+        /// Seven tools with only their common arguments, to use little of a model's context.
         case core
         case full
     }
@@ -15,18 +16,18 @@ public struct Offer: Sendable {
     public enum FeatureTier: String, Sendable { case keyword, semantic, smart, autonomous }
 
     public var profile = Profile.full
-    /// nil: whatever the node can do.
+    /// The feature tier, or nil to use every feature that the node has.
     public var tier: FeatureTier?
     public var server = (name: "mneme", version: Offer.productVersion)
-    /// `resources/subscribe` needs a session, which only standard input and output are.
+    /// Whether the transport has a session, which `resources/subscribe` requires. Only stdio has one.
     public var hasSession = false
 
     public static let productVersion = "0.1.0"
     private static let instructions =
-        "A lasting memory shared by your user's agents. Call memory_recall before you answer about earlier work, and "
+        "Long-term memory shared by your user's agents. Call memory_recall before you answer about earlier work, and "
         + "memory_get for the text of a hit. Call memory_store for decisions, preferences and corrections; use tier "
         + "\"long\" for what must outlive a week."
-    /// For how many milliseconds a client may keep the result of a method.
+    /// How long a client may cache the result of each method.
     private static let cacheMilliseconds: [String: Int] = [
         "server/discover": 300_000, "tools/list": 300_000, "prompts/list": 300_000, "resources/templates/list": 300_000,
         "resources/list": 0, "resources/read": 0,
@@ -34,13 +35,13 @@ public struct Offer: Sendable {
 
     public init() {}
 
-    /// - Returns: nil for a valid request that needs the store.
+    /// Validates the request and returns its result, or nil if producing the result requires the store.
     public func result(of request: RPCMessage) throws(RPCError) -> JSONValue? {
         try request.checkEnvelope()
         switch request.method {
         case "initialize":
-            let asked = request.parameters["protocolVersion"]?.stringValue ?? Revision.oldest
-            let version = Revision.withHandshake.contains(asked) ? asked : Revision.newestWithHandshake
+            let requested = request.parameters["protocolVersion"]?.stringValue ?? Revision.oldest
+            let version = Revision.withHandshake.contains(requested) ? requested : Revision.newestWithHandshake
             return introduction(subscribes: hasSession).adding("protocolVersion", .string(version))
                 .adding("serverInfo", serverInfo)
         case "server/discover":
@@ -60,7 +61,7 @@ public struct Offer: Sendable {
         return nil
     }
 
-    /// The reply, with what the request's era adds to every result.
+    /// Encodes a reply, adding the fields that the stateless protocol version requires in every result.
     public func reply(to request: RPCMessage, _ result: JSONValue) -> [UInt8] {
         guard request.isStateless else { return RPCMessage.reply(id: request.id, "result", result) }
         let meta = (result["_meta"] ?? [:]).adding(Revision.metaPrefix + "serverInfo", serverInfo)
@@ -71,7 +72,8 @@ public struct Offer: Sendable {
         return RPCMessage.reply(id: request.id, "result", result)
     }
 
-    /// The failure of a tool is a result, because the model is to read it. That of another method is an error.
+    /// Encodes a failure. A tool failure is sent as a result so that the model reads it. Any other failure is a
+    /// JSON-RPC error.
     public func reply(to request: RPCMessage, failure: String) -> [UInt8] {
         guard request.method == "tools/call" else { return RPCError(.failed, failure).reply(to: request.id) }
         return reply(to: request, Self.toolResult(failure).adding("isError", true))
@@ -81,7 +83,7 @@ public struct Offer: Sendable {
         ["content": [["text": .string(text), "type": "text"]]]
     }
 
-    /// Whether the request is the call of a tool that writes.
+    /// Returns whether the request calls a tool that may write.
     public static func writes(_ request: RPCMessage) -> Bool {
         request.method == "tools/call" && Tool.named[request.parameters["name"]?.stringValue ?? ""]?.effect != .reads
     }
@@ -92,7 +94,7 @@ public struct Offer: Sendable {
         }
         if let tool = Tool.named[name], tool.isIn(profile) { return tool }
         let hint = Tool.named[name] == nil ? "" : " (it is in the profile `full`)"
-        // Clients of v0.6.3 know another code than the specification has.
+        // v0.6.3 clients expect a different error code than the specification defines.
         throw RPCError(
             request.isStateless ? .invalidParameters : .unknownMethod, "unknown tool: \(name.prefix(128))\(hint)")
     }

@@ -1,14 +1,16 @@
 import JSON
 
-/// The two prompts of v0.6.3. They name only tools that the profile has.
+/// The two prompts of v0.6.3. They mention only tools that are in the active profile.
 enum Prompts {
     static var list: JSONValue {
-        let namespace: JSONValue = ["description": "Where to recall.", "name": "namespace", "required": false]
+        let namespace: JSONValue = [
+            "description": "The namespace to recall from.", "name": "namespace", "required": false,
+        ]
         let rules: JSONValue = [
             "arguments": [namespace], "description": "Working rules for an assistant that has this memory.",
             "name": "recall-first",
         ]
-        let sheet: JSONValue = ["description": "The tools on one screen.", "name": "memory-workflow"]
+        let sheet: JSONValue = ["description": "A short tool reference.", "name": "memory-workflow"]
         return ["prompts": [rules, sheet]]
     }
 
@@ -40,7 +42,7 @@ enum Prompts {
         - Call memory_recall before you answer a question about earlier work.
         - When the user corrects you, keep the correction with memory_store, tier "long" and priority 9.
         - Lists come as compact TOON tables without content. Use memory_get or format "json" for the text.
-        - A short memory lives 6 hours, a mid one 7 days, a long one for good. Mid becomes long at 5 accesses.
+        - Tier short lasts 6 hours, mid 7 days, long forever. Mid becomes long at 5 accesses.
         - Storing a title again in the same namespace updates that memory.
         - Always give a namespace, such as the project's name, and add tags.
         """

@@ -1,8 +1,10 @@
-// JSON-RPC 2.0 as MCP uses it: one request or notification in, one reply out, and no batches.
+// The subset of JSON-RPC 2.0 that MCP uses: single requests and notifications, without batches.
 
 import JSON
 
+/// A JSON-RPC error object.
 public struct RPCError: Error, Sendable {
+    /// The standard JSON-RPC error codes, followed by those that MCP adds.
     public enum Code: Int, Sendable {
         case parse = -32_700
         case invalidRequest = -32_600
@@ -17,7 +19,7 @@ public struct RPCError: Error, Sendable {
     public var code: Code
     public var message: String
     var data: JSONValue?
-    /// The id of a request that could be read but for one of its texts.
+    /// The id recovered from a request that failed to parse only because of an invalid string.
     var requestID: JSONValue?
 
     public init(_ code: Code, _ message: String, data: JSONValue? = nil) {
@@ -26,23 +28,25 @@ public struct RPCError: Error, Sendable {
         self.data = data
     }
 
-    /// - Parameter id: nil when the request could not be read.
+    /// Encodes the error as a reply.
+    /// - Parameter id: The request's id, or nil if the request could not be parsed.
     public func reply(to id: JSONValue?) -> [UInt8] {
         let error: JSONValue = ["code": .count(code.rawValue), "message": .string(message)]
         return RPCMessage.reply(id: id ?? requestID, "error", error.adding("data", data))
     }
 }
 
+/// A parsed JSON-RPC request or notification.
 public struct RPCMessage: Sendable {
-    /// nil for a notification. Ids begin again in every session, so nothing but the reply may depend on one.
+    /// The request id, or nil for a notification. Ids restart in every session, so only the reply may depend on them.
     public let id: JSONValue?
     public let method: String
     public let parameters: JSONValue
     let rpcVersion: String
-    /// Whether `arguments` or `dry_run` stands beside `params`, where it has no effect.
+    /// Whether `arguments` or `dry_run` appears next to `params` instead of inside it, where it would have no effect.
     let hasMisplacedArguments: Bool
 
-    /// - Throws: a parse error also for JSON that is no request, as in v0.6.3.
+    /// Parses one message. As in v0.6.3, valid JSON that is not a request is also a parse error.
     public init(parsing bytes: [UInt8]) throws(RPCError) {
         let document: JSONValue
         do {
@@ -54,7 +58,8 @@ public struct RPCMessage: Sendable {
         }
         if case .array = document { throw RPCError(.parse, "parse error: batches are not supported") }
         guard let version = document["jsonrpc"]?.stringValue, let method = document["method"]?.stringValue else {
-            throw RPCError(.parse, "parse error: a request is an object with the strings `jsonrpc` and `method`")
+            throw RPCError(
+                .parse, "parse error: a request must be an object with the string fields `jsonrpc` and `method`")
         }
         id = document["id"].flatMap { $0.isNull ? nil : $0 }
         self.method = method
@@ -63,7 +68,7 @@ public struct RPCMessage: Sendable {
         rpcVersion = version
     }
 
-    /// The arguments of a tool or prompt. Null counts as none, because clients encode an absent map that way.
+    /// Returns the arguments of a tool or prompt. Null counts as empty, because clients encode an absent map that way.
     func arguments() throws(RPCError) -> JSONObject {
         guard let value = parameters["arguments"], !value.isNull else { return JSONObject() }
         guard let object = value.objectValue else {
@@ -73,22 +78,23 @@ public struct RPCMessage: Sendable {
         return object
     }
 
-    /// JavaScript writes half of a surrogate pair where it cuts a text. Its call waits for a reply with its id.
+    /// Recovers the id of a request that contains a lone surrogate, which JavaScript produces when it truncates a
+    /// string. The client would otherwise wait forever for a reply with that id.
     private static func id(despiteHalfCharactersIn bytes: [UInt8]) -> JSONValue? {
         var plain = bytes
-        for place in bytes.indices.dropFirst() where bytes[place] == UInt8(ascii: "u") {
-            if bytes[place - 1] == UInt8(ascii: "\\") { plain[place] = UInt8(ascii: "n") }
+        for index in bytes.indices.dropFirst() where bytes[index] == UInt8(ascii: "u") {
+            if bytes[index - 1] == UInt8(ascii: "\\") { plain[index] = UInt8(ascii: "n") }
         }
         do { return plain == bytes ? nil : try JSONValue.parse(plain)["id"] } catch { return nil }
     }
 
-    /// - Parameter id: nil makes a notification.
+    /// Encodes a request, or a notification if `id` is nil.
     public static func encoded(id: JSONValue?, _ method: String, _ parameters: JSONValue) -> [UInt8] {
         let message: JSONValue = ["jsonrpc": "2.0", "method": .string(method), "params": parameters]
         return message.adding("id", id).encoded()
     }
 
-    /// The members stand in the order of v0.6.3, which scripts match on.
+    /// Encodes a reply with its fields in the same order as v0.6.3, because scripts match on that order.
     static func reply(id: JSONValue?, _ key: StaticString, _ value: JSONValue) -> [UInt8] {
         var writer = JSONWriter()
         writer.beginObject()

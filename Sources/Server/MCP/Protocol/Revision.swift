@@ -1,12 +1,13 @@
 import JSON
 
-/// The two eras of the protocol. A request says by itself which one it belongs to, so a server keeps no sessions.
+/// The supported MCP versions, which are either handshake-based or stateless. Each request shows which kind it uses, so
+/// the server keeps no sessions.
 enum Revision {
-    /// These open with `initialize`.
+    /// The versions that start with an `initialize` handshake.
     static let withHandshake = [oldest, "2025-03-26", "2025-06-18", newestWithHandshake]
     static let oldest = "2024-11-05"
     static let newestWithHandshake = "2025-11-25"
-    /// Here every request carries its version and its client in `_meta`.
+    /// The version in which every request carries its protocol version and client info in `_meta`.
     static let stateless = "2026-07-28"
     static let metaPrefix = "io.modelcontextprotocol/"
 
@@ -29,14 +30,14 @@ extension RPCMessage {
         return meta("protocolVersion").map { !Revision.withHandshake.contains($0.stringValue ?? "") } ?? false
     }
 
-    /// What the client calls itself, if this message says so.
+    /// The client's self-reported name, if this message includes it.
     public var clientName: String? {
         (method == "initialize" ? parameters["clientInfo"] : meta("clientInfo"))?["name"]?.stringValue
     }
 
     var unknownMethod: RPCError { RPCError(.unknownMethod, "method not found: \(method.prefix(128))") }
 
-    /// Checks what every request of its era has to bring.
+    /// Checks the fields that the request's protocol version requires.
     func checkEnvelope() throws(RPCError) {
         guard rpcVersion == "2.0" else { throw RPCError(.invalidRequest, #"invalid JSON-RPC version (must be "2.0")"#) }
         // Some languages encode an empty map as an empty array.
@@ -55,7 +56,7 @@ extension RPCMessage {
     }
 }
 
-/// A name as it may stand in an agent id: each run of other characters becomes one dash.
+/// Converts a name into part of an agent id, replacing each run of disallowed characters with one dash.
 public func agentIDPart(_ name: String) -> String {
     let words = name.split { !$0.isASCII || !($0.isLetter || $0.isNumber || "_-.".contains($0)) }
     var part = words.joined(separator: "-").drop { $0 == "-" }

@@ -1,9 +1,9 @@
 import Operations
 import Synchronization
 
-/// Counts the streams of notices on one node, and gives each agent a share of them.
+/// Limits the number of notification streams on a node, and gives each agent a fair share of them.
 final class ListenerSlots: Sendable {
-    /// One stream's place. It is free again when the last reference is gone, also if the stream never began.
+    /// One stream's slot. It is released with its last reference, even if the stream never started.
     final class Slot: Sendable {
         private let slots: ListenerSlots
         private let agent: String
@@ -34,7 +34,7 @@ final class ListenerSlots: Sendable {
         }
         guard isTaken else {
             throw CallFailure(
-                "a node has at most \(Self.limit.capacity) listeners, and no more of them are free for this agent",
+                "a node allows at most \(Self.limit.capacity) listeners, and this agent's share of them is in use",
                 outcome: .unavailable)
         }
         return Slot(self, agent: agent)

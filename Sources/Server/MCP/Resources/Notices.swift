@@ -1,19 +1,19 @@
 import JSON
 
-/// The messages of one subscription to resources, in the form of its era.
+/// One subscription to resource changes. It encodes notifications in the format of the request's protocol version.
 public struct Notices: Sendable {
-    /// Mneme's own method, by which `mneme mcp` asks which resources changed after a position. Positions are equal on all
-    /// nodes, so no notice is lost when it moves to another one.
+    /// Mneme's own method, which `mneme mcp` calls to poll for resources that changed after a stream position.
+    /// Positions are the same on all nodes, so no notification is lost when it switches nodes.
     public static let method = "mneme/updated"
-    /// The changes of this long make one notice.
+    /// The polling interval. Changes to a resource within one interval produce a single notification.
     public static let interval = Duration.milliseconds(250)
     public static let urisMax = 256
 
-    /// The addresses that were asked for and can change.
+    /// The requested URIs that name a valid resource.
     public let uris: [String]
     private let meta: JSONValue?
 
-    /// - Parameter request: `subscriptions/listen` or `resources/subscribe`.
+    /// - Parameter request: A `subscriptions/listen` or `resources/subscribe` request.
     public init(_ request: RPCMessage) throws(RPCError) {
         if request.isStateless {
             uris = try Self.watchable(request.parameters["notifications"]?["resourceSubscriptions"])
@@ -25,8 +25,8 @@ public struct Notices: Sendable {
         }
     }
 
-    static func watchable(_ asked: JSONValue?) throws(RPCError) -> [String] {
-        let uris = asked?.arrayValue?.compactMap(\.stringValue) ?? []
+    static func watchable(_ requested: JSONValue?) throws(RPCError) -> [String] {
+        let uris = requested?.arrayValue?.compactMap(\.stringValue) ?? []
         guard uris.count <= urisMax else { throw tooMany }
         var seen = Set<String>()
         return uris.filter { Resource(uri: $0) != nil && seen.insert($0).inserted }
@@ -41,7 +41,7 @@ public struct Notices: Sendable {
 
     public func updated(_ uri: String) -> [UInt8] { notification("resources/updated", ["uri": .string(uri)]) }
 
-    /// The result with which a listen ends in good order.
+    /// The result that ends a `subscriptions/listen` stream normally.
     public var end: JSONValue { ["_meta": meta ?? [:]] }
 
     private func notification(_ name: String, _ parameters: JSONValue) -> [UInt8] {

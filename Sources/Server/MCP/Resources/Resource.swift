@@ -2,7 +2,7 @@ import APICodec
 import JSON
 import Operations
 
-/// What a `memory://` address names.
+/// An MCP resource, identified by a `memory://` URI.
 enum Resource: Hashable {
     case memory(id: String)
     case namespaces
@@ -10,10 +10,10 @@ enum Resource: Hashable {
     case standard(namespace: String)
 
     private static let scheme = "memory://"
-    /// The longest namespace fits with every byte escaped.
+    /// Large enough for the longest namespace with every byte percent-encoded.
     private static let uriBytesMax = 8_192
 
-    /// The slashes of a namespace may be escaped or not, because clients fill templates in both ways.
+    /// Parses a URI. Slashes in a namespace may be escaped or not, because clients expand templates both ways.
     init?(uri: String) {
         guard uri.hasPrefix(Self.scheme), uri.utf8.count <= Self.uriBytesMax else { return nil }
         let parts = Array(uri.utf8.dropFirst(Self.scheme.count)).split(separator: UInt8(ascii: "/"), maxSplits: 1)
@@ -49,7 +49,7 @@ enum Resource: Hashable {
             "resourceTemplates": [
                 template("memory", "memories/{id}", "One memory with its links and version."),
                 template("namespace", "namespaces/{namespace}", "The most important memories of a namespace."),
-                template("standard", "standards/{namespace}", "The standing rules and the policy of a namespace."),
+                template("standard", "standards/{namespace}", "The rules and the policy of a namespace."),
             ]
         ]
     }

@@ -1,17 +1,19 @@
 import JSON
 import Operations
 
-/// Listing, reading and watching resources, and completing namespaces. A resource reads as the tool of its subject does.
+/// Lists, reads and polls MCP resources, and completes namespace names. A resource has the same content as the result
+/// of the corresponding tool.
 struct ResourceReads: Sendable {
     private static let pageMax = 500
-    /// The protocol allows no more.
+    /// The maximum number of completions that MCP allows.
     private static let completionsMax = 100
 
     let operations: MemoryOperations
     let caller: Caller
 
-    /// Single memories are too many to list; the templates lead to them.
-    /// - Parameter cursor: the last address of the page before.
+    /// Lists the namespace and standard resources. Individual memories are too numerous, and are reached through URI
+    /// templates.
+    /// - Parameter cursor: The last URI of the previous page.
     func list(after cursor: String?) async throws -> JSONValue {
         var all = [(uri: Resource.namespaces.uri, name: "namespaces")]
         all += try await operations.namespaces(caller).value.map {
@@ -72,7 +74,8 @@ struct ResourceReads: Sendable {
         return ["completion": completion]
     }
 
-    /// Which of the resources may have changed after a position; nil asks for the position alone.
+    /// Returns the URIs that may have changed after a stream position, and the latest position. With nil, only the
+    /// latest position is returned.
     func updated(_ uris: [String], after position: Int?) async throws -> (updated: [String], last: Int) {
         let changed = try await operations.changed(after: position.map { Int64($0) }, caller).value
         var updated: [String] = []
@@ -91,7 +94,7 @@ struct ResourceReads: Sendable {
         case .namespace(let name): return changed.namespaces.contains(name)
         case .standard(let name):
             if changed.standards.contains(name) { return true }
-            // A standard goes with its memory, and no change of its own says so.
+            // Removing a memory also removes the standard that it holds, without a separate change record.
             guard let standard = try await operations.standard(of: name, caller.afterBarrier).value else {
                 return changed.hasRemovals
             }
@@ -101,7 +104,8 @@ struct ResourceReads: Sendable {
 }
 
 extension Caller {
-    /// For a further read of one call. A node's state never goes back, so it is as fresh as the first read was.
+    /// A caller that skips the read barrier, for follow-up reads in one call. A node's state only moves forward, so
+    /// they are at least as fresh as the first read.
     var afterBarrier: Caller {
         var caller = self
         caller.consistency = .stale(ageMillisecondsMax: nil)

@@ -1,11 +1,12 @@
 import JSON
 import Operations
 
-/// Agents, their messages and their webhooks.
+/// The MCP tools for agents, messages and webhooks.
 enum AgentTools {
-    /// The type has no `enum`, because clients enforce one, and every list of models is soon out of date.
+    /// `agent_type` has no `enum` in the schema, because clients would enforce it and any list of models soon becomes
+    /// outdated.
     static let register = Tool(
-        "agent_register", .ensures, "Register an agent, as some policies and webhooks demand.",
+        "agent_register", .ensures, "Register an agent, as some policies and webhooks need.",
         [
             .text("agent_id").required, .text("agent_type", "human, system or ai:NAME.").required,
             .texts("capabilities").or([]),
@@ -46,8 +47,8 @@ enum AgentTools {
     }
 
     static let inbox = Tool(
-        "inbox", .reads, "Read the messages to an agent. A message counts as read once its receiver has recalled it.",
-        [.text("agent_id", "You, unless given."), .flag("unread_only"), .limit(50, max: 500)]
+        "inbox", .reads, "Read the messages to an agent. A message counts as read once its recipient recalls it.",
+        [.text("agent_id", "Defaults to you."), .flag("unread_only"), .limit(50, max: 500)]
     ) { call in
         let (owner, namespace, page) = try await call.operations.inbox(
             isUnreadOnly: call.flag("unread_only"), limit: call.unsigned("limit"), call.claimant
@@ -58,7 +59,7 @@ enum AgentTools {
     }
 
     static let subscribe = Tool(
-        "subscribe", .adds, "Have a webhook called for each new memory. You must be a registered agent.",
+        "subscribe", .adds, "Call a webhook for each new memory. You must be a registered agent.",
         [
             .text("url", "https, or http on loopback.").required, .text("events").or("*"),
             .text("secret", "Signs each delivery."), .text("namespace_filter"), .text("agent_filter"),
@@ -70,7 +71,7 @@ enum AgentTools {
         input.secret = call.text("secret")
         input.namespaceFilter = call.name("namespace_filter")
         input.agentFilter = call.name("agent_filter")
-        // The route of v0.6.3 registers its caller; the tool refuses one who is not.
+        // In v0.6.3, the HTTP route registers an unknown caller, but the tool rejects it.
         let agent = call.caller.name ?? "anonymous"
         guard try await call.operations.agents(call.caller).value.contains(where: { $0.agentID == agent }) else {
             throw CallFailure("agent \"\(agent)\" is not registered; call memory_agent_register first")
@@ -90,11 +91,10 @@ enum AgentTools {
         return ["id": .string(id), "removed": .bool(removed != nil)]
     }
 
-    static let subscriptions = Tool("list_subscriptions", .reads, "List the webhooks with their counts of deliveries.")
-    {
+    static let subscriptions = Tool("list_subscriptions", .reads, "List the webhooks with their delivery counts.") {
         call in
         let rows = try await call.operations.subscriptions(owner: nil, call.caller).value.map { row -> JSONValue in
-            // Only the route repeats the filters under these names.
+            // Only the HTTP route repeats the filters under these names.
             var object = row.json.objectValue ?? JSONObject()
             for key in ["agent_id", "namespace"] { object[key] = nil }
             return .object(object)

@@ -1,7 +1,7 @@
 import APICodec
 import Operations
 
-/// Why a call failed, in words that a model can act on.
+/// The failure of an MCP call, with a message that a language model can act on.
 public struct CallFailure: Error, Sendable, CustomStringConvertible {
     public var description: String
     var outcome = MCPHeaders.Outcome.answered
@@ -22,12 +22,18 @@ public struct CallFailure: Error, Sendable, CustomStringConvertible {
         case .limited(let text, _): self.init(text)
         case .versionConflict(let current, let expected):
             self.init(
-                "version differs: expected \(expected), the memory has \(current.version); "
-                    + "read it again with memory_get, and repeat the change on that")
+                """
+                version differs: expected \(expected), the memory has \(current.version); read it again with \
+                memory_get, then reapply the change
+                """
+            )
         case .quorumNotMet(let quorum, _):
             self.init(
-                "quorum_not_met: the write is committed here, so do not repeat it; \(quorum.got) of \(quorum.needed) "
-                    + "stores have it, and the others are told as soon as they answer")
+                """
+                quorum_not_met: the write is committed here, so do not repeat it; \(quorum.got) of \(quorum.needed) \
+                stores have it, and it will be pushed to the others as soon as they respond
+                """
+            )
         case .service(let error): self.init(service: error)
         }
     }
@@ -35,7 +41,7 @@ public struct CallFailure: Error, Sendable, CustomStringConvertible {
     private init(service error: ServiceError) {
         switch error {
         case .unavailable(let reason), .overloaded(let reason): self.init(reason, outcome: .unavailable)
-        case .tooStale: self.init("the state of this node is too old", outcome: .unavailable)
+        case .tooStale: self.init("this node's state is too stale", outcome: .unavailable)
         case .outcomeUnknown(let reason):
             self.init("outcome unknown: \(reason). The write may have taken effect.", outcome: .unknown)
         case .tooLarge(let bytes, let bytesMax): self.init("the write has \(bytes) bytes, the limit is \(bytesMax)")
@@ -45,8 +51,8 @@ public struct CallFailure: Error, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Tools of v0.6.3 word some failures differently from its routes.
-    /// - Parameter phrases: the route's words, and the tool's; the first pair that fits is used.
+    /// Converts an error and rewords it, because some v0.6.3 tools use different messages than its HTTP routes.
+    /// - Parameter phrases: Pairs of the route's wording and the tool's wording. The first match is replaced.
     init(_ error: OperationError, rewording phrases: KeyValuePairs<String, String>) {
         self.init(error)
         guard let phrase = phrases.first(where: { description.contains($0.key) }) else { return }

@@ -1,7 +1,7 @@
 import JSON
 import Operations
 
-/// Recalling, searching and listing memories.
+/// The MCP tools that recall, search and list memories.
 enum FindingTools {
     private static let pageDefault = 20
     private static let pageMax = 200
@@ -9,15 +9,15 @@ enum FindingTools {
     static let recall = Tool(
         "recall", .reads,
         "Find the memories most relevant to a question or task. Use this first. "
-            + "Lists hold content only with format json.",
+            + "Only format json includes the content.",
         [
             .text("context", "In plain words.").required, .namespace, .limit(10, max: 50),
             .text("tags", "One tag.").rare,
             .text("since", "Created at or after; RFC 3339.").rare, .text("until", "Created at or before.").rare,
             .viewpoint, .integer("budget_tokens", "Stop before the hits exceed this.").with("minimum", 1).rare,
-            .texts("context_tokens", "Recent words of the conversation, to steer the meaning.").rare, .format,
-            .flag("explain", "Answer in JSON with the parts of each score.").rare,
-            .optionalFlag("rerank", "Whether a model reads the best hits: slower, more exact.").rare,
+            .texts("context_tokens", "Recent conversation words, to bias the ranking.").rare, .format,
+            .flag("explain", "Return JSON with each score's components.").rare,
+            .optionalFlag("rerank", "Rerank the best hits with a model: slower, more exact.").rare,
             .flag("snippet", "Quote the best passage of each hit.").rare,
         ]
     ) { call in
@@ -71,7 +71,7 @@ enum FindingTools {
 
     static let startSession = Tool(
         "session_start", .reads,
-        "Get the standing rules and the most important memories. Call it when a session begins.",
+        "Get the namespace rules and the most important memories. Call it at session start.",
         [.namespace, .limit(10, max: 50), .format]
     ) { call in
         let start = try await call.operations.startSession(
@@ -81,7 +81,7 @@ enum FindingTools {
     }
 
     static let checkDuplicate = Tool(
-        "check_duplicate", .reads, "Before storing, find the memory nearest in meaning. Needs the embedding model.",
+        "check_duplicate", .reads, "Before storing, find the most similar memory. Needs the embedding model.",
         [
             .text("title").required, .text("content").required, .namespace,
             .number("threshold").or(0.85).within(0.5, 1.0),
@@ -112,7 +112,8 @@ enum FindingTools {
         ]
     }
 
-    /// A table shows no content, so long texts must not use up the room of the list.
+    /// Encodes a page of memories. A table does not show content, so it is dropped to keep it from using up the list's
+    /// size limit.
     private static func memories(_ key: String, _ page: Page<Memory>, _ call: ToolCall) async throws -> JSONValue {
         let isTable = call.table != nil
         return try await call.list(key, page) { writer, row in

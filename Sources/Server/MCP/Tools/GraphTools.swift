@@ -1,7 +1,7 @@
 import JSON
 import Operations
 
-/// Links, walks over them, and entities.
+/// The MCP tools for links, graph traversal and entities.
 enum GraphTools {
     private static let depthMax = 5
     private static let source = Property.text("source_id").required
@@ -41,8 +41,8 @@ enum GraphTools {
     }
 
     static let invalidate = Tool(
-        "kg_invalidate", .replaces, "Say that a link no longer holds. It stays as history.",
-        [source, target, .text("relation").required, .text("valid_until", "RFC 3339; now unless given.")]
+        "kg_invalidate", .replaces, "Mark a link as no longer valid. It stays as history.",
+        [source, target, .text("relation").required, .text("valid_until", "RFC 3339; defaults to now.")]
     ) { call in
         let key = try LinkKey(
             sourceID: call.requiredName("source_id"), targetID: call.requiredName("target_id"),
@@ -57,7 +57,7 @@ enum GraphTools {
         "kg_query", .reads, "Follow outgoing links from a memory over several hops.",
         [
             source, .integer("max_depth").or(1).within(1, .count(depthMax)),
-            .text("valid_at", "Only links that held at this RFC 3339 time."),
+            .text("valid_at", "Only links valid at this RFC 3339 time."),
             .texts("allowed_agents", "Only links that these agents observed."), limit,
         ]
     ) { call in
@@ -75,7 +75,7 @@ enum GraphTools {
     }
 
     static let registerEntity = Tool(
-        "entity_register", .ensures, "Name a person, project or thing with its aliases. Calling it again adds aliases.",
+        "entity_register", .ensures, "Register a person, project or thing with aliases. Call it again to add aliases.",
         [
             .text("canonical_name").required, .namespace.required, .texts("aliases"), .object("metadata"),
             .text("agent_id"),
@@ -97,7 +97,7 @@ enum GraphTools {
     }
 
     static let entity = Tool(
-        "entity_get_by_alias", .reads, "Find the entity behind an alias.", [.text("alias").required, .namespace]
+        "entity_get_by_alias", .reads, "Find an entity by its alias.", [.text("alias").required, .namespace]
     ) { call in
         let all = try await call.operations.entities(
             alias: call.requiredText("alias"), namespace: call.name("namespace"), call.caller)

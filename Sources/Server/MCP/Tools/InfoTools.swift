@@ -2,7 +2,7 @@ import APICodec
 import JSON
 import Operations
 
-/// What the store holds and can do, and the tools that need a language model.
+/// The MCP tools for statistics and capabilities, and those that need a language model.
 enum InfoTools {
     static let stats = Tool("stats", .reads, "Count the memories by tier and namespace.") { call in
         let stats = try await call.operations.stats(call.caller).value
@@ -20,7 +20,8 @@ enum InfoTools {
             "tier", call.featureTier.map { .string($0.rawValue) })
     }
 
-    // A node has no language model. `mneme mcp --tier smart` has one beside it, and answers these calls itself.
+    // A node has no language model, so the tools below fail here. `mneme mcp --tier smart` has one and handles them
+    // itself.
 
     static let expandQuery = Tool(
         "expand_query", .reads, "Get related search terms from a language model. Smart tier and above.",

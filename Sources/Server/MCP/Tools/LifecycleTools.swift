@@ -1,18 +1,18 @@
 import JSON
 import Operations
 
-/// Forgetting, consolidating, collecting, and the archive.
+/// The MCP tools for forget, consolidate, expiry collection and the archive.
 enum LifecycleTools {
     static let forget = Tool(
         "forget", .sweeps, "Remove every memory that meets all given conditions. Try dry_run first.",
         [
             .namespace, .text("pattern", "Words that a memory must contain."), .tier,
-            .texts("tags", "It must have all."), .dryRun,
+            .texts("tags", "All must match."), .dryRun,
         ]
     ) { call in
         let (namespace, pattern) = (call.text("namespace").map(WrittenText.trimmed), call.text("pattern"))
         let tags = call.names("tags")
-        if tags == [] { throw CallFailure("tags must name a tag, or be left out; nothing was removed") }
+        if tags == [] { throw CallFailure("tags must contain a tag or be omitted; nothing was removed") }
         let tier = namespace == nil && pattern == nil && tags == nil ? call.tier : try call.checkedTier()
         let count = try await call.operations.forget(
             namespace: namespace, tier: tier, pattern: pattern, tags: tags ?? [], isDryRun: call.flag("dry_run"),
@@ -23,7 +23,7 @@ enum LifecycleTools {
     }
 
     static let consolidate = Tool(
-        "consolidate", .replaces, "Replace several memories by one permanent summary under a new title.",
+        "consolidate", .replaces, "Replace several memories with one permanent summary and a new title.",
         [
             .texts("ids").with("minItems", 2).with("maxItems", .count(Validation.consolidationMax)).required,
             .text("title").required, .text("summary", "The merged text. Required below the smart tier."),
@@ -33,8 +33,8 @@ enum LifecycleTools {
         guard let given = call.arguments["ids"]?.arrayValue, let ids = call.names("ids") else {
             throw CallFailure("ids is required (an array)")
         }
-        if let place = given.firstIndex(where: { $0.stringValue == nil }) {
-            throw CallFailure("ids[\(place)] must be a string")
+        if let index = given.firstIndex(where: { $0.stringValue == nil }) {
+            throw CallFailure("ids[\(index)] must be a string")
         }
         let made = try await call.operations.consolidate(
             ids: ids, title: call.requiredName("title"), summary: call.requiredText("summary"),
@@ -43,7 +43,7 @@ enum LifecycleTools {
     }
 
     static let collect = Tool(
-        "gc", .sweeps, "Remove expired memories now. The server also does so by itself.", [.dryRun]
+        "gc", .sweeps, "Remove expired memories now. This also happens automatically.", [.dryRun]
     ) {
         call in
         let count = try await call.operations.collectExpired(isDryRun: call.flag("dry_run"), call.caller).value
@@ -52,7 +52,7 @@ enum LifecycleTools {
 
     static let archived = Tool(
         "archive_list", .reads, "List expired and forgotten memories, newest first.",
-        [.namespace, .integer("limit", "50 unless given, at most 1000."), .integer("offset")]
+        [.namespace, .integer("limit", "Default 50, at most 1000."), .integer("offset")]
     ) { call in
         if call.unsigned("limit") == 0 { return .counted("archived", []) }
         let page = try await call.operations.archived(
@@ -61,7 +61,7 @@ enum LifecycleTools {
         return try await call.list("archived", page.value) { $0.value($1.json) }
     }
 
-    static let restore = Tool("archive_restore", .ensures, "Bring a memory back from the archive.", [.id]) { call in
+    static let restore = Tool("archive_restore", .ensures, "Restore a memory from the archive.", [.id]) { call in
         let id = try call.requiredName("id")
         do throws(OperationError) {
             return ["id": .string(try await call.operations.restore(id: id, call.caller).value), "restored": true]
@@ -72,7 +72,7 @@ enum LifecycleTools {
 
     static let purge = Tool(
         "archive_purge", .sweeps,
-        "Delete archived memories for good: all of them, unless an age or a namespace is given.",
+        "Permanently delete archived memories: all, unless an age or a namespace is given.",
         [.integer("older_than_days"), .namespace, .dryRun]
     ) { call in
         let count = try await call.operations.purgeArchive(

@@ -1,12 +1,12 @@
 import JSON
 import Operations
 
-/// Storing, reading, changing and deleting one memory.
+/// The MCP tools that store, read, update, promote and delete a single memory.
 enum MemoryTools {
     static let store = Tool(
         "store", .replaces,
         "Remember a fact, decision or preference. The same title in a namespace updates it. "
-            + "Tier short lasts 6 hours, mid 7 days, long for good.",
+            + "Tier short lasts 6 hours, mid 7 days, long forever.",
         [
             .text("title").required, .text("content").required, .tier.or("mid"),
             .text("namespace", "Project or topic, like acme/web."), .texts("tags").or([]), .priority.or(5),
@@ -64,7 +64,7 @@ enum MemoryTools {
         "update", .replaces, "Change the given fields of a memory.",
         [
             .id, .text("title"), .text("content"), .tier, .namespace.rare, .texts("tags"), .priority, .confidence,
-            .text("expires_at", "RFC 3339.").rare, .object("metadata", "Replaces all of it.").rare, .version,
+            .text("expires_at", "RFC 3339.").rare, .object("metadata", "Replaces old value.").rare, .version,
         ]
     ) { call in
         let id = try call.requiredName("id")
@@ -85,7 +85,7 @@ enum MemoryTools {
         return ["memory": versioned(updated.value), "updated": true]
     }
 
-    static let delete = Tool("delete", .replaces, "Delete one memory for good.", [.id, .version.rare]) { call in
+    static let delete = Tool("delete", .replaces, "Permanently erase a memory.", [.id, .version.rare]) { call in
         let result = try await call.operations.delete(
             id: call.requiredName("id"), expectedVersion: call.expectedVersion(), call.claimant)
         guard case .waitsForApproval(let id, let memoryID) = result.value else { return ["deleted": true] }
@@ -95,7 +95,7 @@ enum MemoryTools {
     static let promote = Tool(
         "promote", .ensures,
         "Make a memory permanent, or copy it to an ancestor namespace so that more agents find it.",
-        [.id, .text("to_namespace", "Copy it there, and leave its tier.")]
+        [.id, .text("to_namespace", "Copy it there; the tier is kept.")]
     ) { call in
         var (id, target) = (try call.requiredName("id"), call.name("to_namespace"))
         if target != nil { id = try await call.operations.memory(id: id, call.caller).value.memory.id }

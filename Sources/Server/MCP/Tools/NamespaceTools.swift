@@ -1,10 +1,10 @@
 import JSON
 import Operations
 
-/// Namespaces, their standards, and the actions that a policy makes wait.
+/// The MCP tools for namespaces, their standards, and actions that await approval.
 enum NamespaceTools {
     static let taxonomy = Tool(
-        "get_taxonomy", .reads, "Show the tree of namespaces with their counts, to learn where things are kept.",
+        "get_taxonomy", .reads, "Show the namespace tree with counts, to learn where memories are stored.",
         [
             .text("namespace_prefix"), .integer("depth").or(8).within(0, 8),
             .limit(1_000, max: 10_000).with("minimum", 1),
@@ -26,8 +26,8 @@ enum NamespaceTools {
 
     static let setStandard = Tool(
         "namespace_set_standard", .replaces,
-        "Make a memory the standing rules of a namespace, or of all (*). Every recall there shows it.",
-        [.namespace.required, .id, .text("parent", "A namespace whose rules hold here too."), policy]
+        "Set a memory as the rules of a namespace, or of all (*). Every recall there shows it.",
+        [.namespace.required, .id, .text("parent", "A namespace whose rules are inherited."), policy]
     ) { call in
         let (namespace, parent) = (try call.requiredName("namespace"), call.name("parent"))
         let governance = call.arguments["governance"].flatMap { $0.isNull ? nil : $0 }
@@ -39,8 +39,8 @@ enum NamespaceTools {
     }
 
     static let standard = Tool(
-        "namespace_get_standard", .reads, "Read the standing rules and the policy of a namespace.",
-        [.namespace.required, .flag("inherit", "Also those of its ancestors.")]
+        "namespace_get_standard", .reads, "Read the rules and the policy of a namespace.",
+        [.namespace.required, .flag("inherit", "Include ancestor namespaces.")]
     ) { call in
         let namespace = try call.requiredName("namespace")
         guard call.flag("inherit") else {
@@ -53,7 +53,7 @@ enum NamespaceTools {
     }
 
     static let clearStandard = Tool(
-        "namespace_clear_standard", .replaces, "Lift the rules and policy of a namespace. Their memory stays.",
+        "namespace_clear_standard", .replaces, "Clear a namespace's rules and policy. The memory is kept.",
         [.namespace.required]
     ) { call in
         let namespace = try call.requiredName("namespace")
@@ -63,7 +63,7 @@ enum NamespaceTools {
 
     static let pending = Tool(
         "pending_list", .reads, "List the actions that a policy queued for approval, newest first.",
-        [.choice("status", ["pending", "approved", "rejected"], "All unless given."), .limit(100, max: 1_000)]
+        [.choice("status", ["pending", "approved", "rejected"], "Defaults to all."), .limit(100, max: 1_000)]
     ) { call in
         let page = try await call.operations.pending(
             status: call.name("status"), limit: call.unsigned("limit"), before: nil, call.caller)
@@ -71,7 +71,7 @@ enum NamespaceTools {
     }
 
     static let approve = Tool(
-        "pending_approve", .replaces, "Approve a queued action. It is carried out once it has the votes it needs.",
+        "pending_approve", .replaces, "Approve a queued action. It is executed once it has enough votes.",
         [.id]
     ) { call in
         let (id, caller) = (try call.requiredName("id"), call.claimant)

@@ -1,15 +1,16 @@
 import JSON
 import Operations
 
-/// One argument in the schema of a tool.
+/// One argument in a tool's input schema.
 ///
-/// Schemas are kept plain, with one type each and `items` on every array, because clients drop tools with anything else.
+/// Schemas stay simple, with a single type per argument and `items` on every array, because some clients drop tools
+/// that use other features.
 struct Property: Sendable {
     let name: String
     let type: String
     private(set) var schema: JSONValue
     private(set) var isRequired = false
-    /// The core profile takes it without showing it.
+    /// Whether the core profile omits the argument from the schema. The argument is still accepted.
     private(set) var isRare = false
 
     private init(_ name: String, type: String, _ summary: String?) {
@@ -30,7 +31,7 @@ struct Property: Sendable {
         Property(name, type: "boolean", summary).or(false)
     }
 
-    /// A flag whose default is up to the node.
+    /// Creates a Boolean argument without a default in the schema, because the default depends on the node.
     static func optionalFlag(_ name: String, _ summary: String) -> Property { Property(name, type: "boolean", summary) }
 
     static func texts(_ name: String, _ summary: String? = nil) -> Property {
@@ -51,8 +52,8 @@ struct Property: Sendable {
     static let priority = integer("priority").within(1, 10)
     static let confidence = number("confidence").within(0.0, 1.0).rare
     static let format = choice("format", ["json", "toon", "toon_compact"]).or("toon_compact")
-    static let author = text("agent_id", "Only what this agent wrote.").rare
-    static let viewpoint = text("as_agent", "Only what is visible from this namespace.").rare
+    static let author = text("agent_id", "Filter by author.").rare
+    static let viewpoint = text("as_agent", "Only memories visible to this namespace.").rare
     static let version = integer("expected_version", "From memory_get; fails if changed since.")
     static let dryRun = flag("dry_run", "Only count.")
     static let idempotencyKey = text("idempotency_key", "A retry with the same key takes effect once.").rare

@@ -1,4 +1,4 @@
-// The two texts that a result can be: TOON, a table that costs a model few tokens, and indented JSON.
+// The two text formats of a tool result: TOON, a table format that uses few tokens, and indented JSON.
 
 import JSON
 
@@ -18,10 +18,10 @@ enum TOONTable: String {
     }
 
     func text(of result: JSONValue) -> String {
-        let facts = ["count", "mode", "tokens_used", "budget_tokens", "truncated"].compactMap { key in
+        let summary = ["count", "mode", "tokens_used", "budget_tokens", "truncated"].compactMap { key in
             result[key].map { "\(key):\(Self.cell($0))" }
         }
-        var text = facts.isEmpty ? "" : facts.joined(separator: "|") + "\n"
+        var text = summary.isEmpty ? "" : summary.joined(separator: "|") + "\n"
         if let standards = result["standards"]?.arrayValue ?? result["standard"].map({ [$0] }) {
             text += Self.table("standards", ["id", "title", "content"], standards)
         }
@@ -49,7 +49,8 @@ enum TOONTable: String {
         }
     }
 
-    /// It goes by bytes, because a bar with a combining mark behind it is another `Character` and still ends a cell.
+    /// Escapes a cell byte by byte. A `|` followed by a combining mark is a different `Character`, but would still end
+    /// the cell.
     private static func escaped(_ text: String) -> String {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(text.utf8.count + 8)
@@ -66,7 +67,7 @@ enum TOONTable: String {
 }
 
 extension JSONValue {
-    /// The text with sorted keys, one member a line, indented by two blanks.
+    /// The JSON text with sorted keys, one member per line and two-space indentation.
     public var pretty: String {
         var bytes: [UInt8] = []
         writePretty(to: &bytes, depth: 0)
@@ -81,8 +82,8 @@ extension JSONValue {
             return
         }
         bytes += (objectValue == nil ? "[" : "{").utf8
-        for (place, member) in members.enumerated() {
-            bytes += (place == 0 ? "\n" : ",\n").utf8
+        for (index, member) in members.enumerated() {
+            bytes += (index == 0 ? "\n" : ",\n").utf8
             bytes += repeatElement(0x20, count: 2 * depth + 2)
             if let key = member.key { bytes += JSONValue.string(key).encoded() + ": ".utf8 }
             member.value.writePretty(to: &bytes, depth: depth + 1)

@@ -1,18 +1,22 @@
 import JSON
 import Operations
 
-/// One row of the table of tools: what a model reads about it, and its handler. The operations check the rights.
+/// One MCP tool: its name, description, input schema and handler.
+///
+/// To add a tool, define it in the matching `*Tools` enum and list it in `Tool.all`. Permissions are checked by the
+/// operations that the handler calls.
 struct Tool: Sendable {
-    /// Clients decide by this whether to ask the person first.
+    /// A tool's effect on the store. Clients use it to decide whether to ask the user for confirmation.
     enum Effect {
         case reads
-        /// It only adds, and a repetition adds nothing.
+        /// The tool only adds data, and is idempotent.
         case ensures
-        /// Every call adds something.
+        /// Every call adds more data.
         case adds
-        /// It can overwrite or remove.
+        /// The tool can overwrite or remove data.
         case replaces
-        /// It removes whatever matches. An argument that is not understood would widen that, so it is refused.
+        /// The tool removes everything that matches. Unknown arguments are rejected, because ignoring one could remove
+        /// too much.
         case sweeps
     }
 
@@ -33,7 +37,7 @@ struct Tool: Sendable {
         self.handler = handler
     }
 
-    /// They stand in the order of v0.6.3.
+    /// All tools, in the order in which v0.6.3 lists them.
     static let all: [Tool] = [
         MemoryTools.store, FindingTools.recall, FindingTools.search, FindingTools.list, NamespaceTools.taxonomy,
         FindingTools.checkDuplicate, GraphTools.registerEntity, GraphTools.entity, GraphTools.timeline,
@@ -53,7 +57,7 @@ struct Tool: Sendable {
     ]
 
     private static let callMembers: Set = ["name", "arguments", "_meta", "task", "inputResponses", "requestState"]
-    /// Arguments that narrow what a write reaches. Ignoring one would widen the write.
+    /// The arguments that restrict the scope of a write. Ignoring an invalid one would widen the write.
     private static let filters = ["as_agent", "namespace_filter", "agent_filter"]
 
     func isIn(_ profile: Offer.Profile) -> Bool { profile == .full || Self.core.contains { $0.name == name } }
@@ -76,18 +80,20 @@ struct Tool: Sendable {
         ]
     }
 
-    /// The arguments of a call. A sweep without arguments removes everything, so it also refuses a call whose arguments
-    /// may have been lost on the way: null, or a member of `params` that the protocol does not define.
+    /// Returns the arguments of a call.
+    ///
+    /// A bulk removal without arguments removes everything. It therefore rejects calls whose arguments may have been
+    /// lost: null `arguments`, or a member of `params` that the protocol does not define.
     func arguments(of request: RPCMessage) throws(RPCError) -> JSONObject {
         if effect != .reads, request.hasMisplacedArguments {
             throw RPCError(.invalidParameters, "arguments belong in params; nothing was done")
         }
-        let places = [request.parameters, request.parameters["_meta"] ?? .null]
-        let isMisplacedDryRun = effect != .reads && places.contains(where: \.asksForDryRun)
+        let containers = [request.parameters, request.parameters["_meta"] ?? .null]
+        let isMisplacedDryRun = effect != .reads && containers.contains(where: \.asksForDryRun)
         if isMisplacedDryRun { throw RPCError(.invalidParameters, "dry_run belongs in arguments; nothing was done") }
         for member in request.parameters.objectValue?.members ?? [] where effect == .sweeps {
             if member.key == "arguments", member.value.isNull {
-                throw RPCError(.invalidParameters, "arguments must be an object, or be left out; nothing was done")
+                throw RPCError(.invalidParameters, "arguments must be an object, or be omitted; nothing was done")
             }
             guard Self.callMembers.contains(member.key) else {
                 let key = Validation.shortened(member.key)
@@ -97,13 +103,13 @@ struct Tool: Sendable {
         return try request.arguments()
     }
 
-    /// Returns the text of the result.
-    func run(_ asked: ToolCall) async throws -> String {
-        var call = asked
+    /// Validates and runs the call, and returns its result as text.
+    func run(_ original: ToolCall) async throws -> String {
+        var call = original
         if effect == .sweeps {
             try refuseWhatIsNotUnderstood(call.arguments)
         } else if effect != .reads, JSONValue.object(call.arguments).asksForDryRun {
-            throw CallFailure("\(name) has no dry_run; nothing was done")
+            throw CallFailure("\(name) does not support dry_run; nothing was done")
         }
         for key in Self.filters where effect != .reads && call.arguments[key]?.isNull == false {
             if call.text(key) == nil { throw CallFailure("\(key) must be of type string; nothing was done") }
@@ -115,12 +121,13 @@ struct Tool: Sendable {
         return table.text(of: result)
     }
 
-    /// The digest leaves out the message around the arguments, because a repeated call has another JSON-RPC id.
+    /// Returns the call's idempotency key. The digest covers only the tool name and arguments, because a retry has a
+    /// different JSON-RPC id.
     private func idempotency(_ call: ToolCall) throws(CallFailure) -> Idempotency? {
         var arguments = call.arguments
         let given = arguments[Property.idempotencyKey.name].flatMap { $0.isNull || $0 == "" ? nil : $0 }
         arguments[Property.idempotencyKey.name] = nil
-        // A language model words its summary anew for each attempt.
+        // Exclude a generated summary, because a language model words it differently on each attempt.
         if call.flag("auto_summary") { arguments["summary"] = nil }
         guard let key = given.map({ $0.stringValue ?? $0.text }) ?? call.caller.idempotency?.key else { return nil }
         guard key.utf8.count <= 128, key.utf8.allSatisfy(ASCII.isVisible) else {
@@ -136,14 +143,14 @@ struct Tool: Sendable {
                 throw CallFailure("unknown argument '\(Validation.shortened(member.key))'; \(name) takes \(known)")
             }
             guard property.accepts(member.value) else {
-                throw CallFailure("\(member.key) must be of type \(property.type), or be left out; nothing was removed")
+                throw CallFailure("\(member.key) must be of type \(property.type), or be omitted; nothing was removed")
             }
         }
     }
 }
 
 extension JSONValue {
-    /// Whether these arguments ask for a dry run in any spelling, with any value but false or null.
+    /// Whether this object requests a dry run, in any common spelling and with any value other than false or null.
     public var asksForDryRun: Bool {
         ["dry_run", "dryRun", "dry-run", "dryrun"].contains { self[$0].map { !$0.isNull && $0 != false } ?? false }
     }

@@ -2,9 +2,10 @@ import APICodec
 import JSON
 import Operations
 
-/// What a handler gets. As in v0.6.3, an argument of the wrong type counts as absent.
+/// The argument of a tool handler: the call's arguments, its caller and the operations. As in v0.6.3, an argument of
+/// the wrong type counts as absent.
 struct ToolCall: Sendable {
-    /// No model reads more, and the answer is held in memory as a whole.
+    /// The size limit of a list result. No model reads more, and the whole result is held in memory.
     private static let listBytesMax = 2 << 20
 
     let arguments: JSONObject
@@ -12,12 +13,13 @@ struct ToolCall: Sendable {
     let operations: MemoryOperations
     var featureTier: Offer.FeatureTier?
 
-    /// The caller in the name of the argument `agent_id`.
+    /// The caller, claiming the agent id in the `agent_id` argument.
     var claimant: Caller { caller.claiming(name("agent_id")) }
-    /// An unknown tier is no filter.
+    /// The `tier` argument. An unknown tier is treated as absent.
     var tier: Tier? { text("tier").flatMap(Tier.init(name:)) }
 
-    /// nil: the answer is JSON. A table has no place for the parts of a score.
+    /// The TOON format of the result, or nil for JSON. `explain` forces JSON, because a table cannot show score
+    /// components.
     var table: TOONTable? { TOONTable(rawValue: flag("explain") ? "json" : text("format") ?? "toon_compact") }
 
     func text(_ key: String) -> String? { arguments[key]?.stringValue }
@@ -31,7 +33,7 @@ struct ToolCall: Sendable {
         if case .unsigned = arguments[key] { .max } else { arguments[key]?.integerValue }
     }
 
-    /// A name without the blanks around it. Models send an empty one where they mean none.
+    /// Returns a trimmed string argument, or nil if it is empty. Models often send an empty string to mean none.
     func name(_ key: String) -> String? { text(key).map(WrittenText.trimmed).flatMap { $0.isEmpty ? nil : $0 } }
 
     func names(_ key: String) -> [String]? {
@@ -50,7 +52,8 @@ struct ToolCall: Sendable {
         return tier
     }
 
-    /// - Parameter isEnd: a day alone counts whole.
+    /// Returns a time argument, normalized to its stored format.
+    /// - Parameter isEnd: Whether a date without a time means the end of that day.
     func time(_ key: String, isEnd: Bool = false) throws(CallFailure) -> String? {
         guard let text = name(key) else { return nil }
         guard let time = WrittenTime(text) else {
@@ -59,16 +62,18 @@ struct ToolCall: Sendable {
         return isEnd ? time.endText : time.text
     }
 
-    /// A condition that cannot be read is refused, because ignoring it would overwrite somebody's change.
+    /// Returns the expected version. An invalid value is rejected, because ignoring it could overwrite a concurrent
+    /// change.
     func expectedVersion() throws(CallFailure) -> UInt64? {
         guard let value = arguments[Property.version.name] ?? arguments["version"], !value.isNull else { return nil }
         guard let version = UInt64(value.stringValue ?? value.text), version > 0 else {
-            throw CallFailure("expected_version must be the version that memory_get gave")
+            throw CallFailure("expected_version must be a version returned by memory_get")
         }
         return version
     }
 
-    /// The rows of a page under a key, with their `count`, and with `truncated` when they weigh too much.
+    /// Returns the rows of a page under `key`, with their `count`. Sets `truncated` if the size limit cut the list
+    /// short.
     func list<Row>(
         _ key: String, _ page: Page<Row>, _ write: @escaping @Sendable (inout JSONWriter, Row) -> Void
     ) async throws -> JSONValue {
@@ -79,19 +84,20 @@ struct ToolCall: Sendable {
             writer.endArray()
             return writer.bytes
         }
-        var pieces = [[UInt8]]()
+        var chunks = [[UInt8]]()
         var bytes = 0
         var rest = PinnedRows<Row>?.none
         switch page.rows {
-        case .loaded(let rows): pieces = [encode(rows)]
+        case .loaded(let rows): chunks = [encode(rows)]
         case .pinned(let rows): rest = rows
         }
         while let rows = rest, bytes < Self.listBytesMax {
-            let piece = try await operations.piece(of: rows, caller, encode: encode)
-            pieces.append(piece.bytes)
-            (bytes, rest) = (bytes + piece.bytes.count, piece.rest)
+            let chunk = try await operations.piece(of: rows, caller, encode: encode)
+            chunks.append(chunk.bytes)
+            bytes = bytes + chunk.bytes.count
+            rest = chunk.rest
         }
-        let rows = try pieces.flatMap { try JSONValue.parse($0).arrayValue ?? [] }
+        let rows = try chunks.flatMap { try JSONValue.parse($0).arrayValue ?? [] }
         return JSONValue.counted(key, rows).adding("truncated", rest == nil ? nil : true)
     }
 }
