@@ -82,7 +82,7 @@ public struct RecallAnswer: Sendable {
 
     /// The boost for a conversation turn whose speaker is named in the query.
     fileprivate static let speakerShare = 0.15
-    /// The fraction of the score gap to the turn it answers that a reply gains.
+    /// A reply that scores below the preceding turn gains this fraction of the difference.
     private static let replyShare = 0.6
     /// The logit that earns no boost. The model gives slightly more than this to a text unrelated to the query.
     private static let logitMin = -12.0
