@@ -9,12 +9,13 @@ struct CanonicalDecomposition: Sendable {
 
     private var parts: [UInt32: [Unicode.Scalar]] = [:]
 
-    /// Blocks in which Unicode has put characters with a decomposition. Hangul is computed instead.
+    /// The Unicode blocks that contain decomposable characters. Hangul is decomposed algorithmically instead.
     private static let blocks: [ClosedRange<UInt32>] = [
         0xc0...0x33ff, 0xf900...0xffff, 0x10500...0x11fff, 0x16100...0x16fff, 0x1d100...0x1d2ff, 0x2f800...0x2fa1f,
     ]
 
-    /// Foundation decomposes whole strings only, so all characters go through it in one string, a line for each.
+    /// Builds the table. Foundation decomposes only whole strings, so all characters are passed in one string, one per
+    /// line.
     private init() {
         let scalars = CanonicalDecomposition.blocks.joined().compactMap(Unicode.Scalar.init)
         var lines = String.UnicodeScalarView()
@@ -28,7 +29,7 @@ struct CanonicalDecomposition: Sendable {
         }
     }
 
-    /// Calls `body` with every part, which is the character itself where it has no decomposition.
+    /// Calls `body` with each scalar of the decomposition, or with `scalar` itself if it has none.
     @inline(__always)
     func forEachPart(of scalar: Unicode.Scalar, _ body: (Unicode.Scalar) -> Void) {
         let value = scalar.value
@@ -38,7 +39,8 @@ struct CanonicalDecomposition: Sendable {
         for part in parts { body(part) }
     }
 
-    /// Unicode 3.12: a syllable is a lead, a vowel and perhaps a tail.
+    /// Decomposes a Hangul syllable into a leading consonant, a vowel and an optional trailing consonant (Unicode
+    /// section 3.12).
     private func hangul(_ syllable: UInt32, _ body: (Unicode.Scalar) -> Void) {
         let tail = syllable % 28
         let jamo = [0x1100 + syllable / 588, 0x1161 + syllable % 588 / 28] + (tail == 0 ? [] : [0x11a7 + tail])

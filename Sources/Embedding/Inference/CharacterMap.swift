@@ -1,12 +1,13 @@
-/// The normalisation that a SentencePiece model brings along: runs of bytes, and what replaces each.
+/// The normalisation rules embedded in a SentencePiece model, which map byte sequences to their replacements.
 ///
-/// It is NFKC as of the day of training, with controls dropped and all kinds of white space made blanks. The runs are
-/// the keys of a double-array trie in the layout of darts-clone; its values point into a list of strings that end in 0.
+/// The rules are NFKC as of the model's training, with control characters dropped and all whitespace mapped to spaces.
+/// The sequences are the keys of a double-array trie in the darts-clone layout. Its values are offsets into a list of
+/// NUL-terminated strings.
 struct CharacterMap: Sendable {
     private let units: [UInt32]
     private let replacements: [UInt8]
 
-    /// - Parameter bytes: the length of the trie in four bytes, the trie, the strings.
+    /// - Parameter bytes: The trie's length in four bytes, followed by the trie and the strings.
     init?(_ bytes: ArraySlice<UInt8>) {
         let trieByteCount = Int(bytes.littleEndianWord)
         let rest = bytes.dropFirst(4)
@@ -15,7 +16,7 @@ struct CharacterMap: Sendable {
         replacements = Array(rest.dropFirst(trieByteCount))
     }
 
-    /// Hands out the characters of the normalised text for as long as `body` returns true.
+    /// Calls `body` with each character of the normalised text, until it returns false.
     func forEachScalar(of text: [UInt8], _ body: (Unicode.Scalar) -> Bool) {
         var start = 0
         while start < text.count {
@@ -24,7 +25,7 @@ struct CharacterMap: Sendable {
                 bytes = replacements.dropFirst(replacement).prefix { $0 != 0 }
                 start = end
             } else {
-                // The first byte of a character says by its leading ones how many it has.
+                // The number of leading ones in a UTF-8 lead byte is the character's length.
                 bytes = text[start...].prefix(max(1, (~text[start]).leadingZeroBitCount))
                 start += bytes.count
             }
@@ -37,7 +38,7 @@ struct CharacterMap: Sendable {
         var node = CharacterMap.offset(units[0])
         for index in start..<text.count {
             node ^= Int(text[index])
-            // The top bit marks a value, so no byte equals the label of one.
+            // The top bit marks a value unit, so a value unit never matches an input byte.
             guard node < units.count, units[node] & 0x8000_00ff == UInt32(text[index]) else { break }
             let endsKey = units[node] & 0x100 != 0
             node ^= CharacterMap.offset(units[node])
@@ -46,11 +47,11 @@ struct CharacterMap: Sendable {
         return found
     }
 
-    /// Where the children of a unit are, relative to it. Bit 9 says that the offset counts in steps of 256.
+    /// Returns the relative offset of a unit's children. If bit 9 is set, the offset is in multiples of 256.
     private static func offset(_ unit: UInt32) -> Int { Int(unit >> 10) << (unit & 0x200 == 0 ? 0 : 8) }
 }
 
 extension ArraySlice<UInt8> {
-    /// The first four bytes as a number, the lowest first.
+    /// The first four bytes as a little-endian integer.
     var littleEndianWord: UInt32 { prefix(4).reversed().reduce(0) { $0 << 8 | UInt32($1) } }
 }

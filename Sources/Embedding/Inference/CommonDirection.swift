@@ -1,13 +1,13 @@
-/// What all vectors of a model have in common, and how to take it out.
+/// The component that all vectors of a model share, which is subtracted to spread out their cosine similarities.
 ///
-/// e5 gives any two texts a cosine of 0.7 or more. Recall weighs cosines against words, and the check for duplicates has
-/// a threshold, so both need a low cosine for texts that have nothing to do with each other. Subtracting most of the mean
-/// vector of a few unrelated texts gives that.
+/// The e5 model gives any two texts a cosine of 0.7 or more. Recall weighs cosines against keyword scores, and
+/// duplicate detection uses a threshold, so both need a low cosine for unrelated texts. Subtracting most of the mean
+/// vector of a few unrelated texts achieves that.
 struct CommonDirection: Sendable {
-    // Stored vectors depend on both constants. Whoever changes one must give the models that use them new tags.
+    // Stored vectors depend on both constants. Changing either requires new tags for the models that use them.
 
-    /// With this much of the mean taken out, answers have cosines like those of the default model and keep their order.
-    /// With all of it, a tenth of them fall below the cosine that recall takes for none.
+    /// The fraction of the mean to subtract. With this value, relevant texts get cosines like those of the default
+    /// model and keep their order. With the whole mean, a tenth of them fall below recall's minimum cosine.
     private static let share: Float = 0.8
     static let texts = [
         "The train to the coast leaves at half past six.", "How long should rice be cooked?",
@@ -30,12 +30,12 @@ struct CommonDirection: Sendable {
 
     private let mean: [Float]
 
-    /// - Parameter vectors: those of `texts`, as questions and as texts.
+    /// - Parameter vectors: The vectors of `texts`, embedded both as queries and as documents.
     init(of vectors: [[Float]]) {
         mean = vectors[0].indices.map { index in vectors.reduce(0) { $0 + $1[index] } / Float(vectors.count) }
     }
 
-    /// - Returns: of length 1. What is taken out is shorter than that, so something is always left.
+    /// - Returns: A unit vector. The subtracted part is shorter than 1, so the remainder is never zero.
     func removed(from vector: [Float]) -> [Float] {
         let rest = zip(vector, mean).map { $0 - CommonDirection.share * $1 }
         let length = rest.reduce(0) { $0 + $1 * $1 }.squareRoot()

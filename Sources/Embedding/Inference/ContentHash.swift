@@ -1,10 +1,10 @@
 import COpenSSL
 
-/// SHA-256 of a run of bytes, through the system's libcrypto.
+/// A SHA-256 digest, computed by the system's libcrypto.
 struct ContentHash: Hashable, Sendable {
     private var words: (UInt64, UInt64, UInt64, UInt64)
 
-    /// - Returns: nil when libcrypto has no SHA-256 to offer.
+    /// - Returns: Nil if libcrypto does not provide SHA-256.
     init?(of bytes: UnsafeRawBufferPointer) {
         words = (0, 0, 0, 0)
         let done = withUnsafeMutableBytes(of: &words) { digest in
@@ -21,7 +21,7 @@ struct ContentHash: Hashable, Sendable {
         self = hash
     }
 
-    /// 64 digits, lower case.
+    /// The digest as 64 lower-case hexadecimal digits.
     var hexadecimal: String {
         let digits = Array("0123456789abcdef".utf8)
         return withUnsafeBytes(of: words) { bytes in
@@ -31,6 +31,6 @@ struct ContentHash: Hashable, Sendable {
 
     static func == (left: ContentHash, right: ContentHash) -> Bool { left.words == right.words }
 
-    // A quarter of a cryptographic hash is as good as all of it for a hash table.
+    // For a hash table, 64 bits of a cryptographic hash are enough.
     func hash(into hasher: inout Hasher) { hasher.combine(words.0) }
 }

@@ -1,14 +1,15 @@
 import Synchronization
 
-/// Remembers the vectors of texts that were embedded lately, by the SHA-256 of the text.
+/// Caches the vectors of recently embedded texts, keyed by the SHA-256 of the text.
 ///
 /// The cache holds at most `capacity` vectors (1.6 KB each) and no texts. Its lock is not held while a vector is
 /// computed. The key does not name the model, so each embedder needs its own cache.
 public final class EmbeddingCache: Sendable {
+    /// The cache's hit and miss counts and its current size.
     public struct Statistics: Hashable, Sendable {
         public var hits = 0
         public var misses = 0
-        /// Vectors in the cache now.
+        /// The number of vectors currently cached.
         public var count = 0
         public init() {}
     }
@@ -16,8 +17,8 @@ public final class EmbeddingCache: Sendable {
     private struct Slot {
         var key: ContentHash
         var vector: [Float]
-        /// Set by every hit, cleared when the hand passes: a second chance (the CLOCK algorithm, nearly LRU without
-        /// moving anything on a hit).
+        /// The reference bit of the CLOCK algorithm, which approximates LRU without moving entries on a hit. A hit sets
+        /// it, and the hand clears it when it passes.
         var used = false
     }
 
@@ -45,10 +46,10 @@ public final class EmbeddingCache: Sendable {
         }
     }
 
-    /// The vector of `text`, computed by `embed` when it is not known. Two callers that miss the same text at the same
-    /// time both compute it: waiting for each other would cost more than it saves.
+    /// Returns the vector of `text`, calling `embed` on a cache miss. Two callers that miss the same text at the same
+    /// time both compute it, because waiting for each other would cost more than it saves.
     public func vector(of text: String, orElse embed: (String) -> [Float]) -> [Float] {
-        // Without a hash function there is no cache; the vector comes all the same.
+        // If SHA-256 is unavailable, bypass the cache.
         guard capacity > 0, let key = ContentHash(of: text) else { return embed(text) }
         if let known = look(up: key) { return known }
         let vector = embed(text)
@@ -56,7 +57,7 @@ public final class EmbeddingCache: Sendable {
         return vector
     }
 
-    /// The same for several texts; those that are not known go to `embed` together, which answers in their order.
+    /// Returns the vectors of several texts. All misses go to `embed` in one call, which must return them in order.
     public func vectors(of texts: [String], orElse embed: ([String]) -> [[Float]]) -> [[Float]] {
         let keys = texts.map { capacity > 0 ? ContentHash(of: $0) : nil }
         var vectors = keys.map { $0.flatMap(look(up:)) ?? [] }
@@ -71,18 +72,18 @@ public final class EmbeddingCache: Sendable {
 
     private func look(up key: ContentHash) -> [Float]? {
         state.withLock { state in
-            guard let place = state.places[key] else {
+            guard let index = state.places[key] else {
                 state.misses += 1
                 return nil
             }
             state.hits += 1
-            state.slots[place].used = true
-            return state.slots[place].vector
+            state.slots[index].used = true
+            return state.slots[index].vector
         }
     }
 
     private static func insert(_ key: ContentHash, _ vector: [Float], into state: inout State, capacity: Int) {
-        // Another caller may have been faster; both vectors are the same.
+        // Another caller may have inserted the same vector first.
         guard state.places[key] == nil else { return }
         let slot = Slot(key: key, vector: vector)
         guard state.slots.count >= capacity else {
@@ -90,7 +91,7 @@ public final class EmbeddingCache: Sendable {
             state.slots.append(slot)
             return
         }
-        // Ends after at most one round: passing clears the marks.
+        // This loop ends after at most one revolution, because the hand clears each bit that it passes.
         while state.slots[state.hand].used {
             state.slots[state.hand].used = false
             state.hand = (state.hand + 1) % capacity

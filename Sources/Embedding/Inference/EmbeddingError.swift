@@ -1,10 +1,10 @@
-/// Why there is no embedder, in words for the operator.
+/// The reason that a model cannot be loaded, with a message for the operator.
 ///
 /// These messages are logged, so they never contain a text that was to be embedded.
 public struct EmbeddingError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// Path of the file that is at fault, or the name of the environment variable.
+    /// The path of the faulty file, or the name of the faulty environment variable.
     public var file: String
-    /// What is wrong with it.
+    /// A description of the fault.
     public var message: String
 
     public init(file: String, message: String) {

@@ -1,25 +1,20 @@
-// The forward pass, which turns token ids into a vector for each text.
-//
-// It allocates nothing. Only attention mixes tokens, and it runs text by text, so a text's vector has the same bits
-// whichever other texts share the pass.
-
 import CTensorKernels
 
-/// What one pass writes on the way, for up to `tokensMax` tokens. Belongs to one thread at a time.
+/// The working memory of one forward pass of up to `tokensMax` tokens. Only one thread may use it at a time.
 final class EncoderScratch: @unchecked Sendable {
-    // Sendable: handed from thread to thread by `ScratchPool` only, which lends it to one caller at a time.
+    // Sendable: it moves between threads only through `ScratchPool`, which lends it to one caller at a time.
 
-    /// A pass holds as many tokens as the longest text. More would overflow the L2 cache, and measured no faster.
+    /// A pass holds as many tokens as the longest text. Larger passes overflow the L2 cache and measured no faster.
     static let tokensMax = WordPiece.tokensMax
 
-    /// The tokens' state between two steps.
+    /// The hidden state of each token.
     let state: UnsafeMutablePointer<Float>
-    /// The result of a step that is to be added to the state.
+    /// A sublayer's output, which is added to the hidden state through the residual connection.
     let change: UnsafeMutablePointer<Float>
-    /// The widest intermediate: queries, keys and values, later the inner layer.
+    /// The widest intermediate result: first the queries, keys and values, then the feed-forward layer.
     let wide: UnsafeMutablePointer<Float>
     let attention: UnsafeMutablePointer<Float>
-    /// The input of a product in integers, rounded to 8 bits.
+    /// The input of an integer matrix product, quantised to 8 bits.
     let levels: UnsafeMutablePointer<Float>
     private let arena: FloatArena
 
@@ -39,11 +34,15 @@ final class EncoderScratch: @unchecked Sendable {
     }
 }
 
+/// The forward pass, which turns token IDs into one vector per text.
+///
+/// It allocates nothing. Only attention mixes tokens, and it runs per text, so a text's vector is bit-identical
+/// regardless of which other texts share the pass.
 extension Encoder {
     /// Embeds several texts in one pass.
     /// - Parameters:
-    ///   - texts: token ids, each below `vocabularyCount`; all together at most `EncoderScratch.tokensMax`.
-    ///   - output: called once per text, in order, with a vector of `width` floats that is overwritten afterwards.
+    ///   - texts: Token IDs, each below `vocabularyCount`, and at most `EncoderScratch.tokensMax` in total.
+    ///   - output: Called once per text, in order, with a vector of `width` floats that is overwritten afterwards.
     func embed(_ texts: ArraySlice<[Int32]>, scratch: EncoderScratch, output: (UnsafePointer<Float>) -> Void) {
         let count = lookUp(texts, secondSegmentStart: .max, scratch: scratch)
         for layer in layers {
@@ -58,17 +57,18 @@ extension Encoder {
         }
     }
 
-    /// Computes the last state of the first token of each text, which is what a classifier looks at.
+    /// Computes the final hidden state of each text's first token, which is the classifier's input.
     /// - Parameters:
-    ///   - texts: as for `embed`, and none empty.
-    ///   - secondSegmentStart: the position from which the tokens of every text belong to its second segment.
-    /// - Returns: `width` floats for each text, one after the other, in `scratch`.
+    ///   - texts: As for `embed`. No text may be empty.
+    ///   - secondSegmentStart: The token position at which the second segment starts in every text.
+    /// - Returns: `width` floats for each text, stored consecutively in `scratch`.
     func firstStates(
         _ texts: ArraySlice<[Int32]>, secondSegmentStart: Int, scratch: EncoderScratch
     ) -> UnsafePointer<Float> {
         let count = lookUp(texts, secondSegmentStart: secondSegmentStart, scratch: scratch)
         for (index, layer) in layers.enumerated() {
-            // In the last layer the other tokens are only looked at, and then dropped: an eighth of the work.
+            // In the last layer the other tokens serve only as keys and values. Dropping them saves an eighth of the
+            // work.
             let isLast = index == layers.count - 1
             attend(texts, count, in: layer, firstTokensOnly: isLast, scratch: scratch)
             if isLast { keepFirstRows(of: texts, scratch: scratch) }
@@ -80,26 +80,26 @@ extension Encoder {
     var width: Int { family.width }
     private var innerWidth: Int { family.innerWidth }
 
-    /// - Returns: the number of tokens.
+    /// Writes the input embeddings to `scratch.state`, and returns the number of tokens.
     private func lookUp(_ texts: ArraySlice<[Int32]>, secondSegmentStart: Int, scratch: EncoderScratch) -> Int {
         let count = texts.reduce(0) { $0 + $1.count }
-        precondition(count <= EncoderScratch.tokensMax, "more tokens in one pass than the scratch was made for")
+        precondition(count <= EncoderScratch.tokensMax, "the pass has more tokens than the scratch memory can hold")
         let rowBytes = width * MemoryLayout<Float>.stride
         var row = scratch.state
         for text in texts {
             for (position, token) in text.enumerated() {
-                precondition((0..<vocabularyCount).contains(Int(token)), "a token the model does not know")
+                precondition((0..<vocabularyCount).contains(Int(token)), "token ID is outside the model's vocabulary")
                 let word = UnsafeRawBufferPointer(rebasing: words[(Int(token) * rowBytes)...].prefix(rowBytes))
                 UnsafeMutableRawBufferPointer(start: row, count: rowBytes).copyMemory(from: word)
-                let place = position < secondSegmentStart ? position : Encoder.positionCount + position
-                normalize(row, plus: positions + place * width, 1, by: inputNorm)
+                let positionRow = position < secondSegmentStart ? position : Encoder.positionCount + position
+                normalize(row, plus: positions + positionRow * width, 1, by: inputNorm)
                 row += width
             }
         }
         return count
     }
 
-    /// Leaves the attention's output in `change`.
+    /// Runs self-attention, leaving its output in `scratch.change`.
     private func attend(
         _ texts: ArraySlice<[Int32]>, _ count: Int, in layer: Layer, firstTokensOnly: Bool = false,
         scratch: EncoderScratch
@@ -114,9 +114,9 @@ extension Encoder {
         }
     }
 
-    /// The rest of a layer, in which every row is on its own.
+    /// Runs the rest of a layer after attention. It processes each row independently.
     private func finish(_ layer: Layer, rows: Int, scratch: EncoderScratch) {
-        // The projection of the attention's output goes where queries, keys and values were.
+        // The attention output's projection reuses the buffer of the queries, keys and values.
         apply(layer.attentionOutput, to: scratch.change, rows, width, width, into: scratch.wide, scratch)
         normalize(scratch.state, plus: scratch.wide, rows, by: layer.attentionNorm)
         apply(layer.up, to: scratch.state, rows, width, innerWidth, MNEME_ACTIVATION_GELU, into: scratch.wide, scratch)

@@ -1,54 +1,54 @@
 import CTensorKernels
 
-/// The weights of a BERT, laid out for the kernels, with any number of layers and of words.
+/// The weights of a BERT encoder with any number of layers and any vocabulary size, laid out for the kernels.
 ///
-/// Matrices are copied into a packed layout, as floats or rounded to 8 bits; word vectors are read in place from the
-/// mapped file. Nothing changes after `init`, so threads can share a model. A file whose tensors differ from the
-/// architecture is refused.
+/// Matrices are copied into a packed layout, as floats or quantised to 8 bits. Word embeddings are read in place from
+/// the mapped file. Nothing changes after `init`, so threads can share a model. A file whose tensors do not match the
+/// architecture is rejected.
 final class Encoder: @unchecked Sendable {
-    // Sendable: every property is `let`; the memory behind the pointers is written in `init` only, before anyone else can
-    // see the object, and lives as long as `file` and `arena`, which the object holds.
+    // Sendable: every property is `let`. The memory behind the pointers is written only in `init`, before the object is
+    // shared, and is kept alive by `file` and `arena`.
 
     static let headCount = 12
-    /// The model knows 512 positions; no text has more tokens than this.
+    /// The maximum number of tokens in a text. Only this many of the model's 512 position embeddings are used.
     static let positionCount = WordPiece.tokensMax
 
-    /// What differs between the networks that the models were made from. The defaults are those of a MiniLM.
+    /// The parameters that differ between the supported architectures. The defaults are those of MiniLM.
     struct Family {
-        /// Stands before the name of every tensor.
+        /// The prefix of every tensor name.
         var prefix = ""
-        /// The file's row for the first token of a text.
+        /// The row of the position embeddings that belongs to a text's first token.
         var firstPosition = 0
         var segmentCount = 2
-        /// Is added to the variance in a layer norm.
+        /// The value added to the variance in layer normalisation.
         var epsilon: Float = 1e-12
-        /// Floats for each token: 384 or 768.
+        /// The hidden size in floats per token: 384 or 768.
         var width = 384
 
         var innerWidth: Int { 4 * width }
 
         static let bert = Family()
         static let bertWithHead = Family(prefix: "bert.")
-        /// RoBERTa counts positions from behind its padding token, and marks no segments.
+        /// RoBERTa's positions start after its padding token, and it does not use segment IDs.
         static let robertaWithHead = Family(prefix: "roberta.", firstPosition: 2, segmentCount: 1, epsilon: 1e-5)
         static let robertaBase = Family(firstPosition: 2, segmentCount: 1, epsilon: 1e-5, width: 768)
     }
 
-    /// A fully connected step.
+    /// A fully connected layer.
     struct Linear {
-        /// Packed floats, or what `mneme_round_weights` makes if the model has `integers`.
+        /// Packed floats, or the output of `mneme_round_weights` if the model uses integer kernels.
         var weights: UnsafePointer<Float>
         var bias: UnsafePointer<Float>
     }
 
-    /// A layer norm.
+    /// The parameters of a layer normalisation.
     struct Norm {
         var gain: UnsafePointer<Float>
         var shift: UnsafePointer<Float>
     }
 
     struct Layer {
-        /// Queries, keys and values in one product.
+        /// The query, key and value projections, fused into one matrix.
         var joined: Linear
         var attentionOutput: Linear
         var attentionNorm: Norm
@@ -58,25 +58,25 @@ final class Encoder: @unchecked Sendable {
     }
 
     let kernels: mneme_kernels
-    /// What multiplies by the matrices; nil: `kernels` does, in floats.
+    /// The integer kernels for matrix products, or nil to compute them in floats with `kernels`.
     let integers: mneme_integer_kernels?
     let vocabularyCount: Int
     let family: Family
     let words: UnsafeRawBufferPointer
-    /// Position and segment vectors, added up: all positions of segment 0, then all of segment 1.
+    /// The sums of the position and segment embeddings: all positions of segment 0, then all of segment 1.
     let positions: UnsafePointer<Float>
     let inputNorm: Norm
     let layers: [Layer]
     private let file: ModelFile
     private let arena: FloatArena
 
-    /// - Parameter tokenCount: every id of the tokeniser is below it.
+    /// - Parameter tokenCount: The size of the tokeniser's vocabulary.
     init(
         file: ModelFile, family: Family = .bert, tokenCount: Int, kernels: mneme_kernels,
         integers: mneme_integer_kernels? = nil
     ) throws(EmbeddingError) {
         let wordsName = family.prefix + "embeddings.word_embeddings.weight"
-        // Some models have more rows than their tokeniser has tokens. No file has room for more than the upper bound.
+        // Some models have more rows than their tokeniser has tokens. The cap exceeds the row count of any valid file.
         let rows = file.shape(of: wordsName)?.first ?? 0
         vocabularyCount = max(tokenCount, min(rows, ModelFile.byteCountMax))
         words = try file.bytes(of: wordsName, shape: [vocabularyCount, family.width])
@@ -93,7 +93,7 @@ final class Encoder: @unchecked Sendable {
         arena = loader.arena
     }
 
-    /// The instruction set and the kind of numbers, such as "AVX2, 8 bits".
+    /// The instruction set and number format, such as "AVX2, 8 bits".
     var kernelName: String {
         integers.map { String(cString: $0.name) + ", 8 bits" } ?? String(cString: kernels.name) + ", floats"
     }
@@ -117,11 +117,11 @@ private struct EncoderLoader {
         (width, inner) = (family.width, family.innerWidth)
         let prefix = family.prefix
         self.integers = integers
-        // A file without any layer is refused when the first one is read.
+        // A file without any layer is rejected later, when the first layer is read.
         layerCount =
             (1..<Self.layerCountMax).first { file.shape(of: "\(prefix)encoder.layer.\($0).output.dense.bias") == nil }
             ?? Self.layerCountMax
-        // What `layer` takes: four matrices with their biases, and the gains and shifts of two norms.
+        // Each layer needs four matrices with their biases, and the gains and shifts of two layer norms.
         var perLayer = [width, width, width, width]
         for (outputs, inputs) in [(3 * width, width), (width, width), (inner, width), (width, inner)] {
             perLayer += [Self.packedCount(outputs, inputs, isRounded: integers != nil), outputs]
@@ -162,7 +162,7 @@ private struct EncoderLoader {
         return UnsafePointer(sums)
     }
 
-    /// Matrices of the file under each other, each with `outputs` rows.
+    /// Stacks the named matrices, each with `outputs` rows, into one packed layer.
     private func linear(_ names: [String], outputs: Int, inputs: Int) throws(EmbeddingError) -> Encoder.Linear {
         var weights = [Float]()
         var bias = [Float]()
@@ -183,7 +183,7 @@ private struct EncoderLoader {
         try file.tensor(family.prefix + name, shape: shape)
     }
 
-    /// The room of a packed matrix, in floats.
+    /// The size of a packed matrix, in floats.
     private static func packedCount(_ outputs: Int, _ inputs: Int, isRounded: Bool) -> Int {
         isRounded ? mneme_rounded_byte_count(outputs, inputs) / MemoryLayout<Float>.stride : outputs * inputs
     }

@@ -1,10 +1,10 @@
 import Glibc
 
-/// One aligned allocation that is handed out piece by piece, once.
+/// A bump allocator that hands out blocks of one aligned allocation.
 ///
-/// The pieces never overlap, and together they must fit the capacity chosen at the start.
+/// Blocks never overlap and are never freed individually. Together they must fit the capacity chosen at creation.
 final class FloatArena {
-    /// Every piece begins on a cache line.
+    /// Every block starts on a cache line.
     private static let pieceAlignment = 64 / MemoryLayout<Float>.stride
     private static let hugePage = 2 << 20
 
@@ -12,15 +12,15 @@ final class FloatArena {
     private let count: Int
     private var used = 0
 
-    /// - Parameter counts: the pieces that will be taken, in any order.
+    /// - Parameter counts: The sizes of the blocks that will be taken, in any order.
     init(counts: [Int]) {
         count = counts.map(FloatArena.rounded).reduce(0, +)
         let byteCount = count * MemoryLayout<Float>.stride
         let isLarge = byteCount >= FloatArena.hugePage
         let memory = UnsafeMutableRawPointer.allocate(
             byteCount: byteCount, alignment: isLarge ? FloatArena.hugePage : 64)
-        // A product streams through all weights: with small pages every fourth kilobyte would cost a walk of the page
-        // table. Only advice: a kernel that refuses it changes nothing but the speed.
+        // A matrix product streams through all weights, so small pages would cost a page table walk every 4 KB. This is
+        // only advice: if the kernel refuses it, only the speed changes.
         if isLarge { _ = madvise(memory, byteCount, MADV_HUGEPAGE) }
         start = memory.bindMemory(to: Float.self, capacity: count)
         start.initialize(repeating: 0, count: count)
@@ -28,18 +28,18 @@ final class FloatArena {
 
     deinit { start.deallocate() }
 
-    func take(_ pieceCount: Int) -> UnsafeMutablePointer<Float> {
-        let piece = start + used
-        used += FloatArena.rounded(pieceCount)
-        precondition(used <= count, "more floats taken from the arena than it was made for")
-        return piece
+    func take(_ floatCount: Int) -> UnsafeMutablePointer<Float> {
+        let block = start + used
+        used += FloatArena.rounded(floatCount)
+        precondition(used <= count, "the arena's capacity is exceeded")
+        return block
     }
 
-    /// Takes a piece and fills it.
+    /// Takes a block and copies `values` into it.
     func take(copying values: [Float]) -> UnsafePointer<Float> {
-        let piece = take(values.count)
-        piece.update(from: values, count: values.count)
-        return UnsafePointer(piece)
+        let block = take(values.count)
+        block.update(from: values, count: values.count)
+        return UnsafePointer(block)
     }
 
     private static func rounded(_ count: Int) -> Int { (count + pieceAlignment - 1) / pieceAlignment * pieceAlignment }

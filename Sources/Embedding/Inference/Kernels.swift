@@ -1,7 +1,7 @@
 import CTensorKernels
 import Glibc
 
-/// Which implementation of the kernels computes.
+/// One implementation of the floating-point kernels, for one instruction set.
 ///
 /// Only implementations that this processor can run are offered.
 struct Kernels {
@@ -9,7 +9,7 @@ struct Kernels {
 
     var name: String { String(cString: table.name) }
 
-    /// Fastest first; the last one is portable C and always there.
+    /// The supported implementations, fastest first. The last one is portable C and is always present.
     static var available: [Kernels] {
         var found: [Kernels] = []
         while let table = mneme_kernels_at(found.count) { found.append(Kernels(table: table.pointee)) }
@@ -22,19 +22,19 @@ struct Kernels {
     }
 }
 
-/// Which implementation of the product in 8-bit integers computes.
+/// One implementation of the 8-bit integer matrix product, for one instruction set.
 struct IntegerKernels {
     let table: mneme_integer_kernels
 
     var name: String { String(cString: table.name) }
 
-    /// The float kernels of the same instruction set, for all but the products.
+    /// The floating-point kernels of the same instruction set, used for everything except matrix products.
     var floats: Kernels { Kernels(table: table.floats.pointee) }
 
     /// The same instruction set with coarser weights, where that is faster.
     var coarse: IntegerKernels { table.coarser.map { IntegerKernels(table: $0.pointee) } ?? self }
 
-    /// Fastest first. Empty if the processor has no instruction that multiplies bytes.
+    /// The supported implementations, fastest first. Empty if the processor has no byte multiplication instructions.
     static var available: [IntegerKernels] {
         var found: [IntegerKernels] = []
         while let table = mneme_integer_kernels_at(found.count) { found.append(IntegerKernels(table: table.pointee)) }
@@ -43,13 +43,14 @@ struct IntegerKernels {
 
     private static let variable = "MNEME_KERNELS"
 
-    /// The fastest, unless `$MNEME_KERNELS` names others; nil stands for floats.
+    /// Returns the kernels that `$MNEME_KERNELS` selects, or the fastest by default. Nil means floating point.
     static func chosen() throws(EmbeddingError) -> IntegerKernels? {
         try named(getenv(variable).map { String(cString: $0) } ?? "")
     }
 
-    /// - Parameter text: a name, of which only letters and digits count, or `floats`. Without any it means the fastest.
-    /// - Throws: lists the names that this processor offers.
+    /// - Parameter text: A kernel name or `floats`. Only letters and digits are compared, and an empty name selects the
+    ///   fastest.
+    /// - Throws: An error that lists the names that this processor supports.
     static func named(_ text: String) throws(EmbeddingError) -> IntegerKernels? {
         func key(_ name: String) -> String { name.lowercased().filter { $0.isLetter || $0.isNumber } }
         if key(text).isEmpty { return available.first }
@@ -57,6 +58,7 @@ struct IntegerKernels {
         if let found = available.first(where: { key($0.name) == key(text) }) { return found }
         let names = available.map { $0.name.lowercased().split(separator: " ").joined(separator: "-") } + ["floats"]
         throw EmbeddingError(
-            file: variable, message: "is '\(text)'; unset it, or choose among \(names.joined(separator: ", "))")
+            file: variable,
+            message: "has the unsupported value '\(text)'; unset it, or choose one of \(names.joined(separator: ", "))")
     }
 }

@@ -1,38 +1,41 @@
-/// The models that have a name here: where each is published, and which files it is made of.
+/// A model that Mneme knows by name, with the location where it is published and the files that it consists of.
 ///
-/// Every file is pinned by size and SHA-256, so it does not matter who served or copied it.
+/// Every file is pinned by size and SHA-256, so it can safely come from any mirror or copy.
 public struct KnownModel: Hashable, Sendable {
+    /// The purpose of a model.
     public enum Role: String, Sendable {
         /// Turns a text into a vector.
         case embedder
-        /// Reads a question and a text together and says how well they fit.
+        /// Scores how well a text matches a query, reading both together.
         case reranker
     }
 
+    /// One file of a model, pinned by size and checksum.
     public struct File: Hashable, Sendable {
         public var name: String
         public var byteCount: Int
-        /// 64 digits, lower case.
+        /// The checksum as 64 lower-case hexadecimal digits.
         public var sha256: String
 
-        /// Whether the file at `path` is this one. Reads all of it.
+        /// Whether the file at `path` has the expected checksum. It reads the whole file.
         public func isAt(_ path: String) -> Bool {
-            // What cannot be read is not this file, whatever the reason.
+            // An unreadable file does not match, whatever the reason.
             guard let file = try? MappedFile(path: path, byteCountMax: byteCount) else { return false }
             return withExtendedLifetime(file) { ContentHash(of: file.bytes)?.hexadecimal == sha256 }
         }
 
-        /// Opens a tokeniser's file.
+        /// Maps a tokeniser's vocabulary file and verifies its checksum.
         func mapped(in directory: String) throws(EmbeddingError) -> MappedFile {
             let file = try MappedFile(path: "\(directory)/\(name)", byteCountMax: 1 << 24)
             guard ContentHash(of: file.bytes)?.hexadecimal == sha256 else {
-                throw EmbeddingError(file: file.path, message: "is not the vocabulary of the model (SHA-256 differs)")
+                throw EmbeddingError(
+                    file: file.path, message: "does not match the model's vocabulary (SHA-256 differs)")
             }
             return file
         }
     }
 
-    /// Who publishes it on the hub.
+    /// The publisher's account on the Hugging Face hub.
     public var owner: String
     public var name: String
     /// The commit of its repository that has the pinned files.
@@ -41,22 +44,23 @@ public struct KnownModel: Hashable, Sendable {
     public var summary: String
     public var vocabulary = KnownModel.englishVocabulary
     public var weights: File
-    /// What the model was trained to find before a question, and before a text that may answer one.
+    /// The prefixes that the model was trained to expect before a query and before a document.
     var prefixes = (question: "", text: "")
-    /// Its vectors all point nearly the same way, see `CommonDirection`.
+    /// Whether the model's vectors all point in nearly the same direction. See `CommonDirection`.
     var hasCommonDirection = false
-    /// The network of an embedder. A reranker's is told by the names of its tensors.
+    /// The architecture of an embedder. A reranker's architecture is detected from its tensor names.
     var family = Encoder.Family.bert
 
     public var repository: String { "\(owner)/\(name)" }
-    /// The weights come last: once they are in place, all is.
+    /// The model's files in download order. The weights are last, so their presence means that the download is
+    /// complete.
     public var files: [File] { [vocabulary, weights] }
     public var isMultilingual: Bool { vocabulary != KnownModel.englishVocabulary }
 
     public static func == (left: KnownModel, right: KnownModel) -> Bool { left.repository == right.repository }
     public func hash(into hasher: inout Hasher) { hasher.combine(repository) }
 
-    /// Finds a model by its name, its repository or the address of its page, in any case.
+    /// Finds a model by its name, its repository or the URL of its page, ignoring case.
     public static func named(_ text: String) -> KnownModel? {
         let wanted = text.lowercased().split { $0 == "/" || $0.isWhitespace }.joined(separator: "/")
         return all.first { model in
@@ -96,19 +100,19 @@ extension KnownModel {
     static let multilingualBase = KnownModel(
         owner: "sentence-transformers", name: "paraphrase-multilingual-mpnet-base-v2",
         revision: "4328cf26390c98c5e3c738b4460a05b95f4911f5", role: .embedder,
-        summary: "50 languages, 12 layers of twice the width; finds more", vocabulary: multilingualVocabulary,
+        summary: "50 languages, 12 layers of twice the width; more accurate", vocabulary: multilingualVocabulary,
         weights: weights(1_112_201_288, "b5722100700c48b74c9c199c5f39ff9493c94d1497f719e791d4bc3861d7714a"),
         family: .robertaBase)
 
     public static let defaultReranker = KnownModel(
         owner: "cross-encoder", name: "ms-marco-MiniLM-L6-v2", revision: "233902d25c440f23af6f7d6e94d2946bac0bee0a",
-        role: .reranker, summary: "English; reads the best candidates of a recall",
+        role: .reranker, summary: "English; reranks the top candidates of a recall",
         weights: weights(90_870_598, "821d1aa69520101d6e0737f78a042ae25b19e5cb9160701909d10434f4aeb0ae"))
 
     public static let multilingualReranker = KnownModel(
         owner: "cross-encoder", name: "mmarco-mMiniLMv2-L12-H384-v1",
         revision: "1427fd652930e4ba29e8149678df786c240d8825", role: .reranker,
-        summary: "many languages; reads the best candidates of a recall", vocabulary: multilingualVocabulary,
+        summary: "multilingual; reranks the top candidates of a recall", vocabulary: multilingualVocabulary,
         weights: weights(470_592_698, "5daeca2481a76b5976a2bdc32f0a78532b6716da4f8cd3ff59460ef8d2f359b4"))
 
     static let multilingualVocabulary = File(

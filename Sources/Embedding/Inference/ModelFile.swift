@@ -1,18 +1,18 @@
 import JSON
 
-/// The tensors of a safetensors file: eight bytes of header length, a JSON header, then the numbers.
+/// The tensors of a safetensors file, which consists of an eight-byte header length, a JSON header and the tensor data.
 ///
-/// Everything that the header claims is checked, so that a truncated or crafted file causes an error and never a
-/// pointer outside the mapping.
+/// Every value in the header is validated, so that a truncated or crafted file causes an error and never a pointer
+/// outside the mapping.
 struct ModelFile: Sendable {
-    /// Far above a real header (11 KB for this model), far below what would hurt to parse.
+    /// The header size limit: far above a real header (11 KB for the default model), but still cheap to parse.
     static let headerByteCountMax = 1 << 20
     static let byteCountMax = 1 << 31
 
     private struct Tensor {
         var type: String
         var shape: [Int]
-        /// Where its numbers begin, and how many bytes they have. Checked: wholly inside the file.
+        /// The offset and size of the tensor's data, validated to lie entirely inside the file.
         var offset: Int
         var byteCount: Int
     }
@@ -24,13 +24,18 @@ struct ModelFile: Sendable {
         file = try MappedFile(path: path, byteCountMax: ModelFile.byteCountMax)
         let prefix = 8
         guard file.bytes.count >= prefix else {
-            throw EmbeddingError(file: path, message: "is no safetensors file: shorter than \(prefix) bytes")
+            throw EmbeddingError(file: path, message: "is not a safetensors file: shorter than \(prefix) bytes")
         }
         let claimed = UInt64(littleEndian: file.bytes.loadUnaligned(as: UInt64.self))
         guard claimed <= UInt64(ModelFile.headerByteCountMax), Int(claimed) <= file.bytes.count - prefix else {
             throw EmbeddingError(
                 file: path,
-                message: "is no safetensors file, or truncated: a header of \(claimed) bytes in \(file.bytes.count)")
+                message:
+                    """
+                    is not a safetensors file, or is truncated: it declares a header of \(claimed) bytes but has \
+                    \(file.bytes.count) bytes
+                    """
+            )
         }
         let dataOffset = prefix + Int(claimed)
         let text = UnsafeRawBufferPointer(rebasing: file.bytes[prefix..<dataOffset])
@@ -38,13 +43,13 @@ struct ModelFile: Sendable {
         do {
             parsed = try JSONValue.parse(buffer: text.bindMemory(to: UInt8.self), depthMax: 8).get()
         } catch {
-            throw EmbeddingError(file: path, message: "the header is no JSON: \(error)")
+            throw EmbeddingError(file: path, message: "the header is not valid JSON: \(error)")
         }
         guard case .object(let header) = parsed else {
-            throw EmbeddingError(file: path, message: "the header is no JSON object")
+            throw EmbeddingError(file: path, message: "the header is not a JSON object")
         }
         var tensors: [String: Tensor] = [:]
-        // All of them, also those nobody will ask for: a file that ends early is refused wherever it was cut.
+        // Validate unused tensors too, so that a file is rejected wherever it was truncated.
         for member in header.members where member.key != "__metadata__" {
             guard let tensor = ModelFile.checked(member.value, dataOffset: dataOffset, in: file.bytes.count) else {
                 throw EmbeddingError(
@@ -58,7 +63,7 @@ struct ModelFile: Sendable {
     private static func checked(_ value: JSONValue, dataOffset: Int, in fileByteCount: Int) -> Tensor? {
         let offsets = (value["data_offsets"]?.arrayValue ?? []).map { $0.integerValue ?? -1 }
         let dataCount = fileByteCount - dataOffset
-        // In this order nothing can overflow: both offsets are known to lie in the file before they are subtracted.
+        // This order prevents overflow: both offsets are checked to lie in the file before they are subtracted.
         guard offsets.count == 2, (0...dataCount).contains(offsets[0]), (offsets[0]...dataCount).contains(offsets[1]),
             let type = value["dtype"]?.stringValue, let shape = value["shape"]?.arrayValue
         else { return nil }
@@ -77,10 +82,10 @@ struct ModelFile: Sendable {
         return hash
     }
 
-    /// The shape of a tensor; nil if the file has none of this name.
+    /// Returns the shape of a tensor, or nil if the file has no tensor of this name.
     func shape(of name: String) -> [Int]? { tensors[name]?.shape }
 
-    /// A copy of the numbers of one tensor, row by row.
+    /// Returns a copy of one tensor's values, in row-major order.
     func tensor(_ name: String, shape: [Int]) throws(EmbeddingError) -> [Float] {
         let source = try bytes(of: name, shape: shape)
         let count = source.count / MemoryLayout<Float>.stride
@@ -90,11 +95,11 @@ struct ModelFile: Sendable {
         }
     }
 
-    /// The numbers of one tensor in place, valid as long as this value or a copy of it is. They may lie at any address:
-    /// not every program that writes such files pads the header.
+    /// Returns one tensor's data in place, valid as long as this value or a copy of it lives. The data may be
+    /// unaligned, because not every writer of such files pads the header.
     func bytes(of name: String, shape: [Int]) throws(EmbeddingError) -> UnsafeRawBufferPointer {
         guard let tensor = tensors[name] else { throw fault(name, "is missing") }
-        guard tensor.type == "F32" else { throw fault(name, "is not of type F32 but \(tensor.type)") }
+        guard tensor.type == "F32" else { throw fault(name, "has type \(tensor.type) instead of F32") }
         guard tensor.shape == shape else { throw fault(name, "has shape \(tensor.shape) instead of \(shape)") }
         let byteCount = shape.reduce(MemoryLayout<Float>.stride, *)
         guard tensor.byteCount == byteCount else {

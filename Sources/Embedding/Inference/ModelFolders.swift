@@ -1,18 +1,21 @@
 import Glibc
 
-/// Where a person's models are kept. A folder holds the files of one model under their own names and nothing else is
-/// recorded, so it can be filled by hand.
+/// Locates the models in the user's cache directory.
+///
+/// A model's folder contains only its files under their original names. There is no index, so a folder can be filled by
+/// hand.
 public struct ModelFolders: Sendable {
-    /// `mneme` in the user's cache directory.
+    /// The `mneme` folder in the user's cache directory.
     private let root: String?
 
+    /// Finds the cache directory from `XDG_CACHE_HOME`, or else from `HOME`.
     public init(environment: [String: String]) {
         func value(_ name: String) -> String? { environment[name].flatMap { $0.isEmpty ? nil : $0 } }
         root = (value("XDG_CACHE_HOME") ?? value("HOME").map { $0 + "/.cache" }).map { $0 + "/mneme" }
     }
 
-    /// `models/NAME`; for the default embedder `model`, unless it is under its name only.
-    /// - Returns: nil without `HOME` and `XDG_CACHE_HOME`.
+    /// Returns the folder `models/NAME`. The default embedder uses `model`, unless it is installed only under its name.
+    /// - Returns: Nil if neither `HOME` nor `XDG_CACHE_HOME` is set.
     public func folder(of model: KnownModel) -> String? {
         guard let root else { return nil }
         let named = "\(root)/models/\(model.name)"
@@ -21,12 +24,13 @@ public struct ModelFolders: Sendable {
         return ModelFolders.hasWeights(named) && !ModelFolders.hasWeights(plain) ? named : plain
     }
 
-    /// The folder of a model that is there. A fetch puts the weights in place last: without them it did not end.
+    /// Returns the folder of an installed model. A download writes the weights last, so they mark it as complete.
     public func installed(_ model: KnownModel) -> String? {
         folder(of: model).flatMap { ModelFolders.hasWeights($0) ? $0 : nil }
     }
 
-    /// Whether each file of a model has its full size. One that is copied by hand has its name long before that.
+    /// Whether every file of a model has its full size. A file that is being copied by hand exists before it is
+    /// complete.
     public func isWhole(_ model: KnownModel) -> Bool {
         guard let folder = folder(of: model) else { return false }
         return model.files.allSatisfy { file in
@@ -35,6 +39,7 @@ public struct ModelFolders: Sendable {
         }
     }
 
+    /// Whether the folder contains a weights file.
     public static func hasWeights(_ folder: String) -> Bool {
         access("\(folder)/\(TextEmbedder.weightsName)", F_OK) == 0
     }

@@ -1,4 +1,4 @@
-/// What BERT's tokeniser does with a character: drop it, end a word at it, make a word of it, or add it to a word.
+/// How BERT's tokeniser treats a character: it is dropped, ends a word, forms its own word, or is part of a word.
 ///
 /// The rules are those of the tokeniser that the model was trained with, and do not depend on the locale. The tests
 /// compare the two for every Unicode character.
@@ -6,16 +6,16 @@ enum ScalarClass {
     /// Control and format characters, NUL, the replacement character.
     case ignored
     case space
-    /// A word of its own.
+    /// Forms a word of its own.
     case punctuation
-    /// A word of its own, too: Chinese characters are not separated by spaces.
+    /// Forms a word of its own, because Chinese text has no spaces between words.
     case ideograph
-    /// An accent, dropped; unlike what is ignored, it has a place in canonical order.
+    /// An accent. It is dropped, but unlike an ignored character it takes part in canonical ordering.
     case mark
     case letter
 
-    /// The tables of the tokeniser the model is used with everywhere stand at Unicode 8: what came later is a letter.
-    /// This also keeps the ids the same when Swift's own tables move on.
+    /// The reference tokeniser uses Unicode 8 tables, so any later character counts as a letter. This also keeps the
+    /// token IDs stable when Swift's own Unicode tables are updated.
     private static let tableVersion = 8
 
     static func of(_ scalar: Unicode.Scalar) -> ScalarClass {
@@ -25,7 +25,7 @@ enum ScalarClass {
         if isIdeograph(value) { return .ideograph }
         let properties = scalar.properties
         guard let age = properties.age, age.major <= tableVersion else { return .letter }
-        if let former = reclassified(value) { return former }
+        if let original = reclassified(value) { return original }
         switch properties.generalCategory {
         case .control, .format, .privateUse, .surrogate:
             return .ignored
@@ -41,7 +41,7 @@ enum ScalarClass {
         }
     }
 
-    /// What Unicode has put into another class since then, as it was.
+    /// Returns the Unicode 8 class of a character that a later Unicode version reclassified.
     private static func reclassified(_ value: UInt32) -> ScalarClass? {
         switch value {
         case 0x166d, 0x111c9: .punctuation
@@ -60,8 +60,8 @@ enum ScalarClass {
         }
     }
 
-    /// The blocks that count as Chinese: not kana, not Hangul. U+2B820 to U+2B91F are missing in the reference, so here
-    /// too.
+    /// Whether the character is in a CJK ideograph block; kana and Hangul are not. U+2B820 to U+2B91F are left out to
+    /// match the reference tokeniser.
     private static func isIdeograph(_ value: UInt32) -> Bool {
         switch value {
         case 0x4e00...0x9fff, 0x3400...0x4dbf, 0xf900...0xfaff, 0x20000...0x2a6df, 0x2a700...0x2b73f,

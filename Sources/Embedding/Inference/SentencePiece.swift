@@ -1,24 +1,24 @@
-/// The tokeniser of the multilingual model: SentencePiece's unigram model, with the ids of XLM-RoBERTa.
+/// The tokeniser of the multilingual models: SentencePiece's unigram model, with the token IDs of XLM-RoBERTa.
 ///
-/// A text is normalised, and then cut into the pieces whose scores have the highest sum. A literal "<s>" in a text stays
-/// text. Only as much is read as can have a part in the tokens that the model takes.
+/// A text is normalised, and then split into the pieces with the highest total score. A literal "<s>" in a text is
+/// treated as ordinary text. Input is read only as far as it can affect the tokens that the model accepts.
 final class SentencePiece: Tokenizer {
-    /// The model numbers its special tokens in its own way, and every other piece one higher than the file does.
+    /// The model's IDs for its special tokens. Every other piece's ID is its index in the file plus one.
     private enum ID {
         static let first: Int32 = 0
         static let last: Int32 = 2
         static let unknown: Int32 = 3
     }
-    /// Stands for a blank, and begins every word.
+    /// The marker that replaces a space and starts every word.
     private static let wordMark: Unicode.Scalar = "\u{2581}"
-    /// No piece has more than 16 characters.
+    /// The maximum number of characters to read. No piece has more than 16 characters.
     private static let scalarsMax = 16 * WordPiece.tokensMax
-    /// A character that is no piece scores this much below the rarest piece.
+    /// A character that is not in the vocabulary scores this much below the rarest piece.
     private static let unknownPenalty: Float = 10
 
     let vocabularyCount: Int
     private let trie: TokenTrie
-    /// By id.
+    /// The score of each piece, indexed by token ID.
     private let scores: [Float]
     private let unknownScore: Float
     private let characters: CharacterMap
@@ -28,17 +28,17 @@ final class SentencePiece: Tokenizer {
     }
 
     /// - Parameters:
-    ///   - model: a `ModelProto` of SentencePiece.
-    ///   - file: where it came from, for the error.
+    ///   - model: A serialised SentencePiece `ModelProto`.
+    ///   - file: The model's path, for error messages.
     init(model: [UInt8], file: String) throws(EmbeddingError) {
-        let damaged = EmbeddingError(file: file, message: "is no SentencePiece model")
+        let damaged = EmbeddingError(file: file, message: "is not a SentencePiece model")
         guard let fields = ProtobufField.all(in: model[...]) else { throw damaged }
         var trie = TokenTrie()
         var scores = [Float(0)]
         for field in fields where field.number == 1 {
             guard let parts = ProtobufField.all(in: field.bytes), let text = parts.first(where: { $0.number == 1 })
             else { throw damaged }
-            // The third field is the kind of piece, and 1 or nothing means an ordinary one.
+            // Field 3 is the type of the piece. It is 1 or absent for an ordinary piece.
             if parts.allSatisfy({ $0.number != 3 || $0.bytes.first == 1 }) {
                 let piece = String(decoding: text.bytes, as: UTF8.self)
                 trie.insert(piece.unicodeScalars, under: .beginning, token: Int32(scores.count))
@@ -60,7 +60,7 @@ final class SentencePiece: Tokenizer {
         [ID.first] + pieces(of: normalized(text)).prefix(WordPiece.tokensMax - 2) + [ID.last]
     }
 
-    /// Every word with a mark before it, and no blanks.
+    /// Returns the normalised text with a word marker before each word and without spaces.
     private func normalized(_ text: String) -> [Unicode.Scalar] {
         var scalars: [Unicode.Scalar] = []
         var beginsWord = true
@@ -72,7 +72,8 @@ final class SentencePiece: Tokenizer {
         return scalars
     }
 
-    /// Viterbi's algorithm: the best way to each position is the best way to an earlier one and one more piece.
+    /// Segments the text by the Viterbi algorithm: the best path to a position is the best path to an earlier one plus
+    /// a piece.
     private func pieces(of text: [Unicode.Scalar]) -> [Int32] {
         var best = [(score: Float, start: Int, token: Int32)](repeating: (-.infinity, 0, 0), count: text.count + 1)
         best[0].score = 0
@@ -102,10 +103,10 @@ final class SentencePiece: Tokenizer {
 /// One field of a message in the wire format of Protocol Buffers.
 private struct ProtobufField {
     var number: Int
-    /// Its value as it is written, without a length.
+    /// The field's encoded value, without any length prefix.
     var bytes: ArraySlice<UInt8>
 
-    /// - Returns: nil if the bytes are no message.
+    /// - Returns: Nil if the bytes are not a valid message.
     static func all(in message: ArraySlice<UInt8>) -> [ProtobufField]? {
         var rest = message
         var fields = [ProtobufField]()
@@ -126,7 +127,7 @@ private struct ProtobufField {
         return fields
     }
 
-    /// Reads a key or a length, which have at most five bytes.
+    /// Reads a varint of at most five bytes, as used for keys and lengths.
     private static func takeNumber(_ rest: inout ArraySlice<UInt8>) -> Int? {
         var number = 0
         for shift in stride(from: 0, to: 35, by: 7) {

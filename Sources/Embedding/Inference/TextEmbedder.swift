@@ -1,39 +1,38 @@
-// Turns texts into unit vectors with a small transformer.
-//
-// A call computes on its caller's thread and starts no other, so the caller controls parallelism. Different models
-// must have different tags, because their vectors cannot be compared.
-//
-// The products are in 8-bit integers where the processor has instructions for that. The tag is the same with all
-// kernels, because their vectors are all close to those of floats (`IntegerParityTests`).
-
-/// Text in, token ids out, between the model's first and last token.
+/// Converts text into token IDs, enclosed in the model's start and end tokens.
 protocol Tokenizer: Sendable {
-    /// Every id is below it.
+    /// The size of the vocabulary. Every token ID is less than this.
     var vocabularyCount: Int { get }
-    /// Two to `WordPiece.tokensMax` ids.
+    /// Returns between two and `WordPiece.tokensMax` token IDs.
     func ids(of text: String) -> [Int32]
 }
 
+/// Turns texts into unit vectors with a small transformer.
+///
+/// A call computes on its caller's thread and starts no other, so the caller controls parallelism. Different models
+/// must have different tags, because their vectors cannot be compared.
+///
+/// Matrix products use 8-bit integers if the processor has instructions for them. The tag is the same for all kernels,
+/// because their vectors are all close to the floating-point ones (`IntegerParityTests`).
 public final class TextEmbedder: Sendable {
-    /// Floats per vector.
+    /// The number of floats per vector.
     public var dimension: Int { model.width }
 
-    /// Names inside the model directory.
+    /// The name of the weights file in a model directory.
     public static let weightsName = "model.safetensors"
     static let vocabularyName = KnownModel.englishVocabulary.name
 
-    /// Name and content of the model: vectors may be compared when their tags are equal.
+    /// Identifies the model by name and content. Vectors are comparable if their tags are equal.
     ///
-    /// The digits come from the SHA-256 of the whole file, computed at every start. Size and header would be cheaper,
-    /// but a model trained further has the same size and the same header, and its vectors mean something else. Hashing
-    /// costs 0.1 s, once per process. The vocabulary needs no digits of its own because the weights decide which one is
+    /// The hexadecimal suffix comes from the SHA-256 of the whole weights file, which takes 0.1 s once per process.
+    /// File size and header would be cheaper, but a fine-tuned model has the same size and header and produces
+    /// incompatible vectors. The vocabulary is not part of the tag, because the weights determine which vocabulary is
     /// accepted.
     public let modelTag: String
 
-    /// Which model the weights are; nil for any other training of a MiniLM, which is taken for English.
+    /// The known model that these weights belong to. Nil for a custom-trained MiniLM, which is assumed to be English.
     public let known: KnownModel?
 
-    /// The instruction set and the kind of numbers, for the log: "AVX2, 8 bits" or "NEON, floats", for example.
+    /// The instruction set and number format, for the log, such as "AVX2, 8 bits" or "NEON, floats".
     public let kernelName: String
 
     private let tokenizer: any Tokenizer
@@ -42,20 +41,21 @@ public final class TextEmbedder: Sendable {
     private let common: CommonDirection?
     private let scratches: ScratchPool
 
-    /// - Parameter directory: holds `model.safetensors` and the vocabulary that belongs to it.
-    /// - Throws: names the file that is missing or wrong.
+    /// Loads a model.
+    /// - Parameter directory: Contains `model.safetensors` and the matching vocabulary.
+    /// - Throws: An error that names the missing or invalid file.
     public convenience init(directory: String) throws(EmbeddingError) {
         let integers = try IntegerKernels.chosen()
         try self.init(directory: directory, kernels: integers?.floats ?? .fastest, integers: integers)
     }
 
-    /// - Parameter integers: nil computes in floats, which tests hold the integers to.
+    /// - Parameter integers: Nil computes in floats, which tests use as the reference for the integer kernels.
     convenience init(directory: String, kernels: Kernels, integers: IntegerKernels? = nil) throws(EmbeddingError) {
         let file = try ModelFile(path: "\(directory)/\(TextEmbedder.weightsName)")
         let hash = try file.contentHash().hexadecimal
         let known = KnownModel.all.first { $0.weights.sha256 == hash }
         if let known, known.role != .embedder {
-            throw EmbeddingError(file: file.path, message: "is the reranker \(known.name), which makes no vectors")
+            throw EmbeddingError(file: file.path, message: "is the reranker \(known.name), not an embedding model")
         }
         let tokenizer: any Tokenizer
         if let known, known.isMultilingual {
@@ -90,22 +90,22 @@ public final class TextEmbedder: Sendable {
         self.tokenizer = tokenizer
     }
 
-    /// - Returns: `dimension` floats of length 1. Texts longer than 256 tokens are embedded by their beginning.
+    /// Returns a unit vector of `dimension` floats. Only the first 256 tokens of a longer text are embedded.
     public func embed(_ text: String) -> [Float] { embed([text])[0] }
 
-    /// The same vectors as one by one, bit for bit, in the same order. Short texts share passes, which spares reading
-    /// the weights once per text.
+    /// Embeds several texts, with results that are bit-identical to embedding them one by one. Short texts share a
+    /// forward pass, which avoids reading the weights once per text.
     public func embed(_ texts: [String]) -> [[Float]] {
         plainVectors(of: texts.map { prefixes.text + $0 }).map { common?.removed(from: $0) ?? $0 }
     }
 
-    /// The vector to look for answers with. Most models make the same of a question as of any text.
+    /// Embeds a search query. For most models the result is the same as for any other text.
     public func embed(question: String) -> [Float] {
         let vector = plainVectors(of: [prefixes.question + question])[0]
         return common?.removed(from: vector) ?? vector
     }
 
-    /// What the network makes of exactly these texts.
+    /// Returns the network's raw output, without adding a prefix or removing the common direction.
     func plainVectors(of texts: [String]) -> [[Float]] {
         scratches.with { TextEmbedder.vectors(of: texts, tokenizer, model, $0) }
     }
@@ -129,10 +129,10 @@ public final class TextEmbedder: Sendable {
 }
 
 extension EncoderScratch {
-    /// Groups texts, in their order, into passes.
+    /// Groups texts into forward passes, preserving their order.
     /// - Parameters:
-    ///   - tokensEnough: a pass with so many tokens takes no further text.
-    ///   - body: returns whether to go on.
+    ///   - tokensEnough: A pass that has at least this many tokens takes no further text.
+    ///   - body: Processes one pass, and returns whether to continue.
     static func forEachPass(
         of texts: some Sequence<[Int32]>, tokensEnough: Int = tokensMax, _ body: ([[Int32]]) -> Bool
     ) {

@@ -1,35 +1,36 @@
 import CTensorKernels
 import Glibc
 
-/// Reads a question and a text together and says how well the text answers: a cross-encoder.
+/// A cross-encoder, which reads a query and a text together and scores how well the text matches.
 ///
-/// The network is the embedder's, with one output on top of the first token. It runs for every candidate of a recall,
-/// and a logit is used once, so it takes the coarse integer kernels. A call computes on its caller's thread and starts
-/// no other.
+/// It uses the same network as the embedder, with a one-output classifier on the first token. It runs for every
+/// candidate of a recall and each logit is used only once, so it uses the coarse integer kernels. A call computes on
+/// its caller's thread and starts no other.
 public final class TextReranker: Sendable {
-    /// A longer question is cut, special tokens included, so that it leaves room for the text.
+    /// A query is truncated to this many tokens, including special tokens, to leave space for the text.
     static let questionTokensMax = 64
-    /// A larger pass is no faster for each text, and all of it is lost if the caller's time ends in its middle.
+    /// A larger pass is no faster per text, and more work is wasted if the caller's deadline expires during it.
     private static let passTokensEnough = 48
 
-    /// The repository of a known model; for other weights `custom@` and the first digits of their SHA-256.
+    /// The repository of a known model. For other weights it is `custom@` followed by the start of their SHA-256.
     public let name: String
-    /// The instruction set and the kind of numbers, for the log.
+    /// The instruction set and number format, for the log.
     public let kernelName: String
-    /// Whether it reads other languages than English.
+    /// Whether the model supports languages other than English.
     public let isMultilingual: Bool
 
     private let tokenizer: any Tokenizer
     private let model: Encoder
-    /// The pooler, packed, and the classifier.
+    /// The packed pooler layer and the classifier.
     private let head: (weights: [Float], bias: [Float], output: [Float], outputBias: Float)
     private let scratches: ScratchPool
 
-    /// - Parameter directory: holds `model.safetensors` and the vocabulary that belongs to it.
-    /// - Throws: names the file that is missing or wrong.
+    /// Loads a reranker.
+    /// - Parameter directory: Contains `model.safetensors` and the matching vocabulary.
+    /// - Throws: An error that names the missing or invalid file.
     public convenience init(directory: String) throws(EmbeddingError) {
         let file = try ModelFile(path: "\(directory)/\(TextEmbedder.weightsName)")
-        // The head comes first, or an embedder's folder would be refused for its vocabulary.
+        // Check the classifier head first, so that an embedder's folder is not rejected with a vocabulary error.
         let tokenizer: any Tokenizer =
             try TextReranker.isRoberta(file)
             ? SentencePiece(file: KnownModel.multilingualVocabulary.mapped(in: directory))
@@ -37,7 +38,7 @@ public final class TextReranker: Sendable {
         try self.init(file: file, tokenizer: tokenizer, integers: IntegerKernels.chosen()?.coarse)
     }
 
-    /// - Parameter integers: nil computes in floats, which tests hold the integers to.
+    /// - Parameter integers: Nil computes in floats, which tests use as the reference for the integer kernels.
     init(file: ModelFile, tokenizer: any Tokenizer, integers: IntegerKernels?) throws(EmbeddingError) {
         isMultilingual = try TextReranker.isRoberta(file)
         let family: Encoder.Family = isMultilingual ? .robertaWithHead : .bertWithHead
@@ -63,22 +64,23 @@ public final class TextReranker: Sendable {
         self.tokenizer = tokenizer
     }
 
-    /// - Throws: if the file has the head of neither family.
+    /// - Throws: If the file has neither a BERT nor a RoBERTa classifier head.
     private static func isRoberta(_ file: ModelFile) throws(EmbeddingError) -> Bool {
         if file.shape(of: "classifier.out_proj.weight") != nil { return true }
         guard file.shape(of: "classifier.weight") != nil else {
-            throw EmbeddingError(file: file.path, message: "is no reranker: it has no tensor `classifier.weight`")
+            throw EmbeddingError(file: file.path, message: "is not a reranker: it has no tensor `classifier.weight`")
         }
         return false
     }
 
-    /// Scores the texts in their order, short ones several in a pass. A score does not depend on the other texts.
-    /// - Parameter take: gets the logits of one pass, from about -11 for no answer to 11 for a sure one, and returns
-    ///   whether to go on. Question and text together are read up to 256 tokens.
+    /// Scores the texts in order, batching short ones into one pass. A score does not depend on the other texts. Query
+    /// and text together are truncated to 256 tokens.
+    /// - Parameter take: Receives the logits of one pass, from about -11 (irrelevant) to 11 (certainly relevant), and
+    ///   returns whether to continue.
     public func score(_ texts: [String], for question: String, take: ([Float]) -> Bool) {
-        let asked = TextReranker.cut(tokenizer.ids(of: question), to: TextReranker.questionTokensMax)
-        // RoBERTa has two separators between the question and the text, where BERT has one.
-        let first = isMultilingual ? asked + asked.suffix(1) : asked
+        let queryIDs = TextReranker.cut(tokenizer.ids(of: question), to: TextReranker.questionTokensMax)
+        // RoBERTa has two separators between the query and the text, where BERT has one.
+        let first = isMultilingual ? queryIDs + queryIDs.suffix(1) : queryIDs
         let pairs = texts.lazy.map { [tokenizer] text in
             TextReranker.cut(first + tokenizer.ids(of: text).dropFirst(), to: WordPiece.tokensMax)
         }
@@ -90,7 +92,7 @@ public final class TextReranker: Sendable {
         }
     }
 
-    /// Keeps the beginning, and the separator at the end.
+    /// Truncates token IDs to `count`, keeping the final separator.
     private static func cut(_ ids: [Int32], to count: Int) -> [Int32] {
         ids.count <= count ? ids : Array(ids.prefix(count - 1) + ids.suffix(1))
     }

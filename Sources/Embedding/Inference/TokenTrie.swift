@@ -1,5 +1,5 @@
-/// The vocabulary as two tries over characters, one for pieces that begin a word and one for those that go on with it,
-/// so that the longest matching piece is found in one walk.
+/// The vocabulary as two character tries: one for pieces that start a word and one for pieces that continue it. The
+/// longest matching piece is found in one walk.
 ///
 /// Characters are compared by scalar value, because Swift's strings would treat equivalent characters as equal.
 struct TokenTrie: Sendable {
@@ -8,13 +8,13 @@ struct TokenTrie: Sendable {
         case continuation = 1
     }
 
-    /// Edges in a hash table with open addressing: (node, character) + 1, 0 being a free place, and the node it leads
-    /// to.
+    /// The keys of an open-addressing hash table of edges: (node, character) + 1, with 0 for an empty slot. `targets`
+    /// holds the node that each edge leads to.
     private var edges: [UInt64]
     private var targets: [Int32] = []
     private var edgeCount = 0
     private var shift: UInt64
-    /// The token that ends at a node; -1 for none.
+    /// For each node, the token that ends there, or -1 for none.
     private var tokens: [Int32] = [-1, -1]
 
     init() {
@@ -28,39 +28,39 @@ struct TokenTrie: Sendable {
         var node = root.rawValue
         for scalar in piece {
             let edge = TokenTrie.edge(node, scalar)
-            let place = place(of: edge)
-            if edges[place] == edge {
-                node = targets[place]
+            let index = place(of: edge)
+            if edges[index] == edge {
+                node = targets[index]
                 continue
             }
             node = Int32(tokens.count)
             tokens.append(-1)
-            edges[place] = edge
-            targets[place] = node
+            edges[index] = edge
+            targets[index] = node
             edgeCount += 1
             if edgeCount * 2 > edges.count { grow() }
         }
         tokens[Int(node)] = token
     }
 
-    /// The longest piece that `word` has at `start`.
-    /// - Returns: nil when not even the first character is a piece.
+    /// Returns the longest piece that matches `word` at `start`.
+    /// - Returns: Nil if no piece matches.
     func longest(in word: [Unicode.Scalar], from start: Int, under root: Root) -> (token: Int32, end: Int)? {
         var best: (token: Int32, end: Int)?
         forEachPiece(in: word, from: start, under: root) { best = ($0, $1) }
         return best
     }
 
-    /// Every piece that `word` has at `start`, the shortest first.
+    /// Calls `body` with every piece that matches `word` at `start`, shortest first.
     func forEachPiece(
         in word: [Unicode.Scalar], from start: Int, under root: Root, _ body: (_ token: Int32, _ end: Int) -> Void
     ) {
         var node = root.rawValue
         for index in start..<word.count {
             let edge = TokenTrie.edge(node, word[index])
-            let place = place(of: edge)
-            guard edges[place] == edge else { break }
-            node = targets[place]
+            let index = place(of: edge)
+            guard edges[index] == edge else { break }
+            node = targets[index]
             let token = tokens[Int(node)]
             if token >= 0 { body(token, index + 1) }
         }
@@ -70,11 +70,11 @@ struct TokenTrie: Sendable {
         (UInt64(UInt32(bitPattern: node)) << 21 | UInt64(scalar.value)) + 1
     }
 
-    /// Where the edge is, or the free place where it belongs. At least half of the places are free.
+    /// Returns the edge's slot, or the empty slot where it belongs. At least half of the slots are empty.
     private func place(of edge: UInt64) -> Int {
-        var place = Int(truncatingIfNeeded: (edge &* 0x9e37_79b9_7f4a_7c15) >> shift)
-        while edges[place] != 0 && edges[place] != edge { place = (place + 1) & (edges.count - 1) }
-        return place
+        var index = Int(truncatingIfNeeded: (edge &* 0x9e37_79b9_7f4a_7c15) >> shift)
+        while edges[index] != 0 && edges[index] != edge { index = (index + 1) & (edges.count - 1) }
+        return index
     }
 
     private mutating func grow() {
@@ -83,9 +83,9 @@ struct TokenTrie: Sendable {
         edges = Array(repeating: 0, count: edges.count * 2)
         targets = Array(repeating: 0, count: edges.count)
         for (edge, target) in old where edge != 0 {
-            let place = place(of: edge)
-            edges[place] = edge
-            targets[place] = target
+            let index = place(of: edge)
+            edges[index] = edge
+            targets[index] = target
         }
     }
 }

@@ -1,15 +1,15 @@
-/// BERT's uncased tokeniser: text in, token ids out, [CLS] first and [SEP] last.
+/// BERT's uncased tokeniser, which converts text into token IDs between [CLS] and [SEP].
 ///
 /// A literal "[SEP]" in a text stays text and never becomes the special token. At most `WordPiece.byteCountMax` bytes
 /// are read, which bounds the cost.
 final class WordPiece: Tokenizer {
-    /// What the model takes, special tokens included; the rest of the text is cut off.
+    /// The maximum number of tokens, including special tokens. The rest of a text is cut off.
     static let tokensMax = 256
-    /// Reading stops as soon as there are enough tokens, usually after a kilobyte. Characters that yield none (spaces,
-    /// controls, accents, the inside of an endless word) would prolong it without limit, so no more than this is looked
-    /// at: four times what a memory may hold.
+    /// The maximum number of bytes to read, which is four times the size limit of a memory. Reading normally stops
+    /// after about a kilobyte, once there are enough tokens. This limit covers input that yields none: spaces,
+    /// controls, accents or one endless word.
     static let byteCountMax = 1 << 18
-    /// A word with more characters is unknown as a whole.
+    /// A word with more characters than this becomes a single unknown token.
     static let wordLengthMax = 100
 
     let vocabularyCount: Int
@@ -19,8 +19,8 @@ final class WordPiece: Tokenizer {
     private let separator: Int32
 
     /// - Parameters:
-    ///   - vocabulary: UTF-8, one piece per line; its id is the number of the line.
-    ///   - file: where it came from, for the error.
+    ///   - vocabulary: UTF-8 text with one piece per line. A piece's ID is its line number.
+    ///   - file: The vocabulary's path, for error messages.
     init(vocabulary: UnsafeRawBufferPointer, file: String) throws(EmbeddingError) {
         var trie = TokenTrie()
         var specials: [String: Int32] = [:]
@@ -37,9 +37,9 @@ final class WordPiece: Tokenizer {
             }
         }
         guard let unknown = specials["[UNK]"], let first = specials["[CLS]"], let last = specials["[SEP]"] else {
-            throw EmbeddingError(file: file, message: "is no BERT vocabulary: it lacks [UNK], [CLS] or [SEP]")
+            throw EmbeddingError(file: file, message: "is not a BERT vocabulary: it lacks [UNK], [CLS] or [SEP]")
         }
-        // Made now, not while the first text waits.
+        // Build the table now, so that the first request does not wait for it.
         _ = CanonicalDecomposition.shared
         self.trie = trie
         self.unknown = unknown
@@ -48,14 +48,14 @@ final class WordPiece: Tokenizer {
         vocabularyCount = lines.count
     }
 
-    /// Reads the vocabulary of the English models, and refuses any other.
+    /// Reads the vocabulary of the English models, and rejects any other.
     convenience init(directory: String) throws(EmbeddingError) {
         let file = try KnownModel.englishVocabulary.mapped(in: directory)
         try self.init(vocabulary: file.bytes, file: file.path)
         withExtendedLifetime(file) {}
     }
 
-    /// Two to `tokensMax` ids. Takes time proportional to what is read: at most `byteCountMax`.
+    /// Returns between two and `tokensMax` IDs, in time proportional to the bytes read (at most `byteCountMax`).
     func ids(of text: String) -> [Int32] {
         var sink = TokenSink(pieces: self)
         sink.ids.append(classification)
@@ -67,13 +67,13 @@ final class WordPiece: Tokenizer {
             splitter.take(scalar, into: &sink)
         }
         splitter.finish(into: &sink)
-        // The last word may have had more pieces than there was room for.
+        // The last word may have pushed the count over the limit.
         var ids = Array(sink.ids.prefix(WordPiece.tokensMax - 1))
         ids.append(separator)
         return ids
     }
 
-    /// Greedy: the longest piece, then the longest of what is left. A word with a rest that no piece fits is unknown.
+    /// Splits a word greedily into the longest matching pieces. If any part has no match, the whole word is unknown.
     fileprivate func append(_ word: [Unicode.Scalar], to ids: inout [Int32]) {
         let before = ids.count
         var start = 0

@@ -1,17 +1,17 @@
-// Cuts a text into the words that WordPiece looks up: cleaned, without accents, in lower case, punctuation apart.
-//
-// To bound its cost, the splitter reads character by character and keeps only enough of a word to know that it is too
-// long (see `CanonicalDecomposition`).
-
-/// Takes the words, one after another.
+/// Receives the words of a text one at a time.
 protocol WordSink {
     mutating func accept(_ word: [Unicode.Scalar])
 }
 
+/// Splits text into the words that WordPiece looks up: lower case, without accents or control characters, and with
+/// punctuation as separate words.
+///
+/// To bound its cost, the splitter reads one character at a time and keeps only enough of a word to know that it is too
+/// long (see `CanonicalDecomposition`).
 struct WordSplitter {
     private var word: [Unicode.Scalar] = []
-    /// The combining class of every character in `word`; those from `reorderableFrom` on are marks that a later mark of
-    /// a lower class moves in front of, as canonical order wants it.
+    /// The combining class of each character in `word`. The characters from `reorderableFrom` on are combining marks,
+    /// which canonical ordering sorts by class.
     private var classes: [UInt8] = []
     private var reorderableFrom = 0
 
@@ -20,7 +20,7 @@ struct WordSplitter {
         classes.reserveCapacity(WordPiece.wordLengthMax + 1)
     }
 
-    /// Reads one character. Every word that is complete by now goes to `sink`.
+    /// Consumes one character, and passes any word that it completes to `sink`.
     mutating func take(_ scalar: Unicode.Scalar, into sink: inout some WordSink) {
         switch ScalarClass.of(scalar) {
         case .ignored:
@@ -42,7 +42,7 @@ struct WordSplitter {
         }
     }
 
-    /// Ends the word at hand, if there is one.
+    /// Ends the current word, if there is one.
     mutating func finish(into sink: inout some WordSink) {
         guard !word.isEmpty else { return }
         sink.accept(word)
@@ -51,14 +51,15 @@ struct WordSplitter {
         reorderableFrom = 0
     }
 
-    /// The class is that of the parts: U+2260 is an equals sign, which is punctuation, with a stroke through it.
+    /// Decomposes a character and classifies each part. For example, U+2260 is an equals sign (punctuation) plus a
+    /// stroke.
     private mutating func fold(_ scalar: Unicode.Scalar, into sink: inout some WordSink) {
         CanonicalDecomposition.shared.forEachPart(of: scalar) { part in
             let properties = part.properties
             let combiningClass = properties.canonicalCombiningClass.rawValue
             switch ScalarClass.of(part) {
             case .mark:
-                // Dropped, but nothing moves past one of class 0.
+                // The mark is dropped, but one of class 0 still blocks reordering.
                 if combiningClass == 0 { reorderableFrom = word.count }
             case .punctuation:
                 finish(into: &sink)
@@ -81,10 +82,10 @@ struct WordSplitter {
             reorderableFrom = word.count
             return
         }
-        var place = word.count
-        while place > reorderableFrom && classes[place - 1] > combiningClass { place -= 1 }
-        word.insert(scalar, at: place)
-        classes.insert(combiningClass, at: place)
+        var index = word.count
+        while index > reorderableFrom && classes[index - 1] > combiningClass { index -= 1 }
+        word.insert(scalar, at: index)
+        classes.insert(combiningClass, at: index)
     }
 
     private static func lowercased(_ scalar: Unicode.Scalar) -> Unicode.Scalar {

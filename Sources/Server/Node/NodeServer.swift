@@ -12,12 +12,12 @@ import RaftTCP
 import StateMachine
 import WebConsole
 
-/// One running node: opens its directory, joins log, store, network and HTTP, and stops them in order.
+/// Runs one node: opens its data directory, connects log, store, network and HTTP, and shuts them down in order.
 ///
-/// The parts start in the order store, log, consensus, peers, clients, and stop in reverse. The node serves no client
+/// The components start in the order store, log, Raft, peers, clients, and stop in reverse. The node serves no client
 /// before the log is recovered, and stops if the log or the state machine fails.
 public final class NodeServer: Sendable {
-    /// How long running requests may keep a node that was told to stop.
+    /// How long in-flight requests may delay a shutdown.
     private static let stopGrace = Duration.seconds(5)
 
     private let configuration: ServeConfiguration
@@ -31,10 +31,10 @@ public final class NodeServer: Sendable {
             openEmbedder: { try configuration.model.open(logger: $0) })
     }
 
-    /// With another embedder than the configuration names, for tests.
+    /// Creates a server with a custom embedder, for tests.
     /// - Parameters:
-    ///   - modelFiles: what the node can load when its cluster chooses a model.
-    ///   - openEmbedder: called when the node starts; nil: words alone.
+    ///   - modelFiles: The models that the node can load when its cluster chooses one.
+    ///   - openEmbedder: Called when the node starts. Returns nil for keyword search only.
     init(
         configuration: ServeConfiguration, logger: Logger,
         modelFiles: @escaping @Sendable (Logger) -> ModelFiles = { _ in ModelFiles() },
@@ -48,8 +48,8 @@ public final class NodeServer: Sendable {
         self.logger = logger
     }
 
-    /// Runs until SIGINT or SIGTERM, until `stopSignal` ends, or until the cluster has no place for this node any more.
-    /// `ready` is told the HTTP port once clients are served.
+    /// Runs until SIGINT or SIGTERM, until `stopSignal` finishes, or until the cluster removes or rejects this node.
+    /// - Parameter ready: Called with the HTTP port once the node serves clients.
     public func run(
         until stopSignal: AsyncStream<Void>? = nil, ready: (@Sendable (Int) -> Void)? = nil
     ) async throws -> NodeEnd {
@@ -71,7 +71,7 @@ public final class NodeServer: Sendable {
             return .refused(NodeEnd.removedText)
         }
         for note in try directory.settle(configuration, replicated: replicated) { logger.warning("\(note)") }
-        // Only now: a directory that has a log also says how it came to its cluster, wherever it is stopped.
+        // Open the log only now, so that a crash at any point never leaves a log without a bootstrap record.
         let started = try NodeRecovery.open(
             disk: TimedDisk(directory.logDisk, syncs: directory.logSyncs), identity: directory.identity,
             logOptions: directory.storage.budget.fit(configuration.logOptions), machine: machine)
@@ -79,19 +79,19 @@ public final class NodeServer: Sendable {
         try configuration.checkDoor(store, started, logger: logger)
 
         let ending = EndSignal(logger: logger)
-        let parts = try RunningParts(
+        let runtime = try RunningParts(
             configuration: configuration, directory: directory, store: store, models: models, reranking: reranking,
             replicated: replicated, certificates: tls, logger: logger)
-        let node = try parts.makeNode(started, machine: machine, ending: ending, logger: logger)
+        let node = try runtime.makeNode(started, machine: machine, ending: ending, logger: logger)
         node.start()
-        let raftAddress = try await listen(parts, node, ending)
-        let service = parts.makeService(node, ending)
-        let federation = parts.makeFederation(service, node, logger: logger)
-        let clockKeeper = parts.makeClockKeeper(service, node, logger: logger)
+        let raftAddress = try await listen(runtime, node, ending)
+        let service = runtime.makeService(node, ending)
+        let federation = runtime.makeFederation(service, node, logger: logger)
+        let clockSync = runtime.makeClockKeeper(service, node, logger: logger)
         let listeners = makeListeners(
-            parts.makeAPI(service, node, federation, clockKeeper, logger: logger), options: httpOptions, tls: tls,
-            loops: parts.clientLoops, raftAddress: raftAddress, ready: ready)
-        var background = parts.startBackground(service, node, federation, clockKeeper, logger: logger)
+            runtime.makeAPI(service, node, federation, clockSync, logger: logger), options: httpOptions, tls: tls,
+            loops: runtime.clientLoops, raftAddress: raftAddress, ready: ready)
+        var background = runtime.startBackground(service, node, federation, clockSync, logger: logger)
         if let personal = configuration.personal {
             let vectorCount: @Sendable () -> Int = { store.vectorCount() }
             background.append(Task { await personal.watch(listeners[0], ending, vectorCount: vectorCount) })
@@ -100,12 +100,12 @@ public final class NodeServer: Sendable {
         let end = try await serve(listeners, node, until: stopSignal ?? TerminationSignal.stream(), ending)
         logger.info("stopping")
         for task in background { task.cancel() }
-        // A node that has stopped refuses what these wait for, so they end; the loops they use end after them.
+        // Stopping the node fails the proposals that the background tasks wait for. Their event loops stop afterwards.
         if end != .removed { await stop(node) }
         if await !BackgroundTasks.ended(background, within: Self.stopGrace) {
-            logger.warning("what runs in the background did not end within \(Self.stopGrace)")
+            logger.warning("background tasks did not stop within \(Self.stopGrace)")
         }
-        try await parts.stop()
+        try await runtime.stop()
         logger.info("stopped")
         return end
     }
@@ -118,22 +118,23 @@ public final class NodeServer: Sendable {
         return (NodeModels(own: own, files: files, logger: logger), reranking)
     }
 
-    /// - Returns: where this node listens for the others; nil for a cluster of one that nobody can join.
-    private func listen(_ parts: RunningParts, _ node: RaftNode, _ ending: EndSignal) async throws -> PeerAddress? {
+    /// - Returns: The address of the Raft listener, or nil for a single-node cluster that cannot be joined.
+    private func listen(_ runtime: RunningParts, _ node: RaftNode, _ ending: EndSignal) async throws -> PeerAddress? {
         guard let listen = configuration.listen else { return nil }
         do {
-            return try await self.listen(on: listen, parts, node, ending)
+            return try await self.listen(on: listen, runtime, node, ending)
         } catch let error as TransportError {
             guard error.isOfHost, let host = configuration.translatedHost else { throw error }
-            logger.warning("\(listen.host) is no address of this machine: listening for other nodes on \(host) instead")
-            return try await self.listen(on: PeerAddress(host: host, port: listen.port), parts, node, ending)
+            logger.warning(
+                "\(listen.host) is not an address of this machine: listening for other nodes on \(host) instead")
+            return try await self.listen(on: PeerAddress(host: host, port: listen.port), runtime, node, ending)
         }
     }
 
     private func listen(
-        on listen: PeerAddress, _ parts: RunningParts, _ node: RaftNode, _ ending: EndSignal
+        on listen: PeerAddress, _ runtime: RunningParts, _ node: RaftNode, _ ending: EndSignal
     ) async throws -> PeerAddress {
-        let port = try await parts.transport.start(
+        let port = try await runtime.transport.start(
             listen: listen.host, port: listen.port,
             observe: { event in
                 switch event {
@@ -142,7 +143,7 @@ public final class NodeServer: Sendable {
                 default: break
                 }
             },
-            receive: { [leaders = parts.leaders] messages in
+            receive: { [leaders = runtime.leaders] messages in
                 node.receive(messages)
                 leaders.hear(messages)
             })
@@ -169,10 +170,10 @@ public final class NodeServer: Sendable {
                 return .stopped
             }
             group.addTask { await ending.value() }
-            // Whichever ends first ends the others: a signal, the cluster, or a listener that cannot be opened.
+            // The first task to finish stops the others: a signal, the cluster, or a listener that failed to bind.
             let end = try await group.next() ?? nil
             if end == .removed { try await leave(node) }
-            // Requests that run may finish, but a client that never does must not keep the node up.
+            // In-flight requests get a grace period, so that a stalled client cannot keep the node running.
             group.addTask {
                 for http in listeners { try await http.stop() }
                 return nil
@@ -188,15 +189,16 @@ public final class NodeServer: Sendable {
         }
     }
 
-    /// What was decided last still has to reach the others, and whoever asked for the removal through this node its
-    /// answer. Requests that are under way will not be answered by anybody: they end here, so that their clients go on.
+    /// Stops a removed node after one election timeout. The delay lets the last commit reach the other members, and
+    /// lets the client that requested the removal get its response. Stopping then fails the remaining in-flight
+    /// requests, which could never complete, so that their clients can move on.
     private func leave(_ node: RaftNode) async throws {
-        logger.notice("this node was removed from the cluster; it tells the others what it owes them and stops")
+        logger.notice("this node was removed from the cluster; it will send its remaining messages and stop")
         try await Task.sleep(for: .milliseconds(configuration.electionTimeoutMilliseconds))
         await stop(node)
     }
 
-    /// The Unix socket comes first, if there is one.
+    /// Creates the HTTP listeners. The Unix socket, if any, is the first.
     private func makeListeners(
         _ api: MemoryAPI, options: HTTPServerOptions, tls: CertificateKeeper, loops: MultiThreadedEventLoopGroup,
         raftAddress: PeerAddress?, ready: (@Sendable (Int) -> Void)?
@@ -214,7 +216,7 @@ public final class NodeServer: Sendable {
             logger: logger,
             onBound: { port in
                 let address = PeerAddress(host: host, port: port)
-                // A browser cannot open the address that stands for all addresses.
+                // A browser cannot open a wildcard address.
                 let shown = PeerAddress(host: ["0.0.0.0", "::"].contains(host) ? "localhost" : host, port: port)
                 NodeOutput.announce(
                     "mneme: node \(nodeID) ready: \(scheme)://\(address) (\(group)); "
@@ -230,19 +232,19 @@ public final class NodeServer: Sendable {
 }
 
 enum BackgroundTasks {
-    /// Waits for cancelled tasks, without trusting them to end.
+    /// Waits up to `grace` for cancelled tasks to finish, and returns whether they all did.
     static func ended(_ tasks: [Task<Void, Never>], within grace: Duration) async -> Bool {
-        let (answers, answer) = AsyncStream.makeStream(of: Bool.self)
+        let (results, continuation) = AsyncStream.makeStream(of: Bool.self)
         Task {
             for task in tasks { await task.value }
-            answer.yield(true)
+            continuation.yield(true)
         }
         let alarm = Task {
             do { try await Task.sleep(for: grace) } catch { return }
-            answer.yield(false)
+            continuation.yield(false)
         }
         defer { alarm.cancel() }
-        for await ended in answers { return ended }
+        for await ended in results { return ended }
         return false
     }
 }

@@ -12,9 +12,9 @@ import Service
 import StateMachine
 import Webhooks
 
-/// The threads, loops and sockets of a running node, made in one place and ended in one order.
+/// Owns the threads, event loops and sockets of a running node, and shuts them down in a fixed order.
 ///
-/// Nothing of it may be used after `stop`.
+/// None of its components may be used after `stop`.
 struct RunningParts {
     let configuration: ServeConfiguration
     let directory: DataDirectory
@@ -27,13 +27,13 @@ struct RunningParts {
     let resolvers = ResolverPool()
     let leaders = LeaderWatch()
     let clock: SystemClock
-    /// What everybody but consensus goes by.
+    /// The cluster-corrected clock, used by everything except Raft.
     let clusterClock: ClusterClock
     let transport: TCPTransport
     let certificates: CertificateKeeper
     private let threads: Threads
 
-    /// - Parameter replicated: the configuration the state machine holds; nil while none was applied.
+    /// - Parameter replicated: The configuration in the state machine, or nil if none has been applied yet.
     init(
         configuration: ServeConfiguration, directory: DataDirectory, store: MemoryStore,
         models: NodeModels, reranking: RerankingService? = nil, replicated: Configuration?,
@@ -60,26 +60,32 @@ struct RunningParts {
             committed: replicated ?? configuration.founding.configuration,
             joinedIdentity: configuration.founding.identity, peers: seeds, runs: runs, security: certificates.forNodes,
             eventLoop: loop, options: configuration.transportOptions, logger: logger)
-        // All members are asked whether they know this directory, not just those that it was founded with.
+        // Connect to all current members, not only the initial ones, so that each can check this directory for a
+        // rollback.
         if let replicated {
             transport.updatePeers(following: Self.redirected(replicated, namedPeers), seeds: seeds)
         }
     }
 
-    /// From here on another copy of the directory is one that branched off.
+    /// Records a new run in the data directory. From now on, peers can detect any other copy of it as diverged.
     private static func beginRun(disk: PosixDisk, lane: ThreadLane, logger: Logger) throws -> PeerRuns {
         let met = try PeerMarks.read(disk: disk)
         let own = try RunHistory.begin(disk: disk) { UInt64.random(in: 1 ... .max) }
         return PeerRuns(own: own, met: met) { marks in
             lane.submit {
                 do throws(DiskError) { try marks.write(disk: disk) } catch {
-                    logger.warning("this node may not recognise an older copy of a peer after its next start: \(error)")
+                    logger.warning(
+                        """
+                        cannot save the peers' run history, so after a restart this node may not detect a peer that \
+                        was rolled back: \(error)
+                        """
+                    )
                 }
             }
         }
     }
 
-    /// Where the command line says that the members are now.
+    /// The member addresses given by `--peer`.
     private var namedPeers: [NodeID: PeerAddress] {
         configuration.peersWereNamed && !configuration.founding.isJoining ? configuration.founding.seeds : [:]
     }
@@ -113,12 +119,14 @@ struct RunningParts {
     }
 
     private static func tell(_ room: StorageRoom, of path: String, _ logger: Logger) {
-        guard room.isLow else { return logger.notice("the disk of \(path) has room again: new writes are taken") }
-        logger.warning("the disk of \(path) has too little room for new writes: \(room.words)")
+        guard room.isLow else {
+            return logger.notice("the disk of \(path) has enough free space again: new writes are accepted")
+        }
+        logger.warning("the disk of \(path) has too little free space for new writes: \(room.words)")
     }
 
-    /// The members where the command line says they are reached now. A cluster whose machines were given other addresses
-    /// could not start otherwise; who its members are is not for the command line to say.
+    /// Overrides member addresses with those from the command line, so that a cluster whose machines got new addresses
+    /// can still start. The command line never changes who is a member.
     static func redirected(_ configuration: Configuration, _ named: [NodeID: PeerAddress]) -> Configuration {
         guard !configuration.isNone, !named.isEmpty else { return configuration }
         let members = configuration.members.map { member in
@@ -142,26 +150,26 @@ struct RunningParts {
         return MemoryCluster(node: node, store: store, readers: readers, facts: facts)
     }
 
-    /// What a node does beside serving.
+    /// Starts the node's background jobs.
     func startBackground(
-        _ service: MemoryCluster, _ node: RaftNode, _ federation: Federation?, _ clockKeeper: ClockKeeper,
+        _ service: MemoryCluster, _ node: RaftNode, _ federation: Federation?, _ clockSync: ClockKeeper,
         logger: Logger
     ) -> [Task<Void, Never>] {
         let housekeeping = makeHousekeeping(service, node, logger: logger)
         let webhooks = makeWebhooks(service, node, logger: logger)
         let migrator = makeRowMigrator(service, node, logger: logger)
-        let addressKeeper = AddressKeeper(node: node, transport: transport, logger: logger)
+        let addressUpdates = AddressKeeper(node: node, transport: transport, logger: logger)
         var tasks = [
-            Task { await housekeeping.run() }, Task { await webhooks.run() }, Task { await clockKeeper.run() },
-            Task { await migrator.run() }, Task { await addressKeeper.run() },
+            Task { await housekeeping.run() }, Task { await webhooks.run() }, Task { await clockSync.run() },
+            Task { await migrator.run() }, Task { await addressUpdates.run() },
         ]
         tasks.append(Task { [certificates] in await certificates.run() })
         tasks.append(Task { [leaders, clusterClock] in await leaders.run(node, clock: clusterClock) })
         if let federation { tasks.append(Task { await federation.run() }) }
-        let modelKeeper = ModelKeeper(
+        let modelSync = ModelKeeper(
             nodeID: configuration.nodeID, service: service, store: store, models: models, clock: clusterClock,
             logger: logger)
-        tasks.append(Task { await modelKeeper.run() })
+        tasks.append(Task { await modelSync.run() })
         if let backlog = makeBacklog(service, node, logger: logger) { tasks.append(Task { await backlog.run() }) }
         return tasks
     }
@@ -188,13 +196,14 @@ struct RunningParts {
             save: { [disk = directory.logDisk, lane = threads.marks] probation in
                 lane.submit {
                     do throws(DiskError) { try probation.write(to: disk) } catch {
-                        logger.warning("the clock's probation may start over at the next start: \(error)")
+                        logger.warning(
+                            "cannot save the clock probation, so it may start over after a restart: \(error)")
                     }
                 }
             }, logger: logger)
     }
 
-    /// nil: this node computes no vectors.
+    /// Returns nil if embeddings are off on this node.
     func makeBacklog(_ service: MemoryCluster, _ node: RaftNode, logger: Logger) -> EmbeddingBacklog? {
         guard !models.isOff else { return nil }
         return EmbeddingBacklog(
@@ -208,7 +217,7 @@ struct RunningParts {
             clock: clusterClock, logger: logger)
     }
 
-    /// nil: there are no peers.
+    /// Returns nil if no federation peers are configured.
     func makeFederation(_ service: MemoryCluster, _ node: RaftNode, logger: Logger) -> Federation? {
         guard let options = configuration.federation, let tls = certificates.forFederation else { return nil }
         return Federation(
@@ -226,7 +235,7 @@ struct RunningParts {
     }
 
     func makeAPI(
-        _ service: MemoryCluster, _ node: RaftNode, _ federation: Federation?, _ clockKeeper: ClockKeeper,
+        _ service: MemoryCluster, _ node: RaftNode, _ federation: Federation?, _ clockSync: ClockKeeper,
         logger: Logger
     ) -> MemoryAPI {
         let membership = MembershipService(
@@ -239,7 +248,7 @@ struct RunningParts {
             answeringModel: { [models, store] in models.answering(in: store) }, reranking: reranking,
             options: OperationOptions(
                 clockNanoseconds: { [clusterClock] in clusterClock.wallNanoseconds() },
-                clockSynchronization: clockKeeper,
+                clockSynchronization: clockSync,
                 timeToLive: configuration.timeToLive, archivesOnCollect: configuration.archivesOnCollect,
                 door: configuration.doorOptions,
                 removalStepBytes: directory.storage.budget.removalStepBytes, logger: logger),
@@ -254,7 +263,7 @@ struct RunningParts {
         return MemoryAPI(operations, browsers: configuration.browserRule, traces: traces)
     }
 
-    /// After the node has stopped, and what runs in the background.
+    /// Shuts down all components. Call it after the Raft node and the background jobs have stopped.
     func stop() async throws {
         await transport.stop()
         resolvers.stop()
@@ -268,10 +277,10 @@ struct RunningParts {
     }
 }
 
-/// The lanes of a real node: the core on an event loop, the others on a thread each.
+/// The serial queues of a real node. The Raft core runs on an event loop, and every other queue has its own thread.
 private struct Threads {
     let lanes: RaftNode.Lanes
-    /// Writes the runs of peers and the probation of the clock.
+    /// Writes the peers' run history and the clock probation to disk.
     let marks: ThreadLane
     private let threads: [ThreadLane]
 

@@ -1,5 +1,3 @@
-// A request and a response as the handlers see them, free of any HTTP library.
-
 import TextFormats
 
 /// Header fields in the order they arrived; names are compared without regard to ASCII case.
@@ -30,21 +28,22 @@ public struct APIHeaders: Hashable, Sendable {
     public func count(_ name: String) -> Int { fields.count { ASCII.equalIgnoringCase($0.name, name) } }
 }
 
+/// An HTTP request as handlers see it, independent of any HTTP library.
 public struct APIRequest: Sendable {
-    /// The largest body that is kept, as in v0.6.3.
+    /// The maximum body size, as in v0.6.3.
     public static let bodyBytesMax = 2_097_152
 
     public var method: String
-    /// As received: percent-encoded, without query.
+    /// The path as received: percent-encoded, without the query.
     public var path: String
-    /// Without the question mark; nil when there was none.
+    /// The query without the question mark, or nil if there was none.
     public var rawQuery: String?
     public var headers: APIHeaders
     public var body: [UInt8]
-    /// The body was larger than `bodyBytesMax` and was not kept; `body` is empty. The handlers decide what
-    /// that means, because a wrong path or content type is reported first.
+    /// Whether the body exceeded `bodyBytesMax` and was discarded, leaving `body` empty. The handler reports the error,
+    /// because a wrong path or content type takes precedence.
     public var bodyExceedsLimit: Bool
-    /// nil for a request that came by no connection.
+    /// The client's connection, or nil for a request that did not arrive over one.
     public var client: ClientPresence?
     public var source = RequestSource()
 
@@ -61,13 +60,14 @@ public struct APIRequest: Sendable {
     }
 }
 
+/// An HTTP response as handlers return it, independent of any HTTP library.
 public struct APIResponse: Sendable {
     /// HTTP status code.
     public var status: Int
     public var headers: APIHeaders
     public var body: [UInt8]
-    /// Writes what follows `body`, as fast as the client reads. Its task is cancelled when the client leaves; when it
-    /// throws, the connection is closed without the end of the answer.
+    /// Streams further bytes after `body`, as fast as the client reads. Its task is cancelled when the client
+    /// disconnects. If it throws, the connection is closed without completing the response.
     public var stream: (@Sendable (BodyWriter) async throws -> Void)?
 
     public init(status: Int, headers: APIHeaders = APIHeaders(), body: [UInt8] = []) {
@@ -78,7 +78,7 @@ public struct APIResponse: Sendable {
 
     public static func json(_ status: Int, _ body: [UInt8]) -> APIResponse {
         var response = APIResponse(status: status, body: body)
-        // Nearly every answer gets a few more fields.
+        // Nearly every response gets a few more header fields.
         response.headers.fields.reserveCapacity(5)
         response.headers.fields.append(.init(name: "content-type", value: "application/json"))
         return response

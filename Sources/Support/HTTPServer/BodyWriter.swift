@@ -1,13 +1,13 @@
-/// Where a streamed answer puts its bytes.
+/// The destination for the bytes of a streamed response.
 public struct BodyWriter: Sendable {
-    /// The event loop copies and encrypts no more than this in one step. With its frame, a piece fits a buffer of 128 KiB.
+    /// The most that the event loop copies and encrypts in one step. With its framing, a chunk fits a 128 KiB buffer.
     private static let pieceBytesMax = (128 << 10) - 16
     private let send: @Sendable (ArraySlice<UInt8>) async throws -> Void
 
     public init(send: @escaping @Sendable (ArraySlice<UInt8>) async throws -> Void) { self.send = send }
 
-    /// Returns when the socket has taken the bytes, so that a stream is never made faster than it is read.
-    /// - Throws: when the client has left.
+    /// Returns once the socket has accepted the bytes, so that a stream is never produced faster than it is read.
+    /// - Throws: If the client has disconnected.
     public func write(_ bytes: [UInt8]) async throws {
         for start in stride(from: 0, to: bytes.count, by: Self.pieceBytesMax) {
             try await send(bytes[start...].prefix(Self.pieceBytesMax))

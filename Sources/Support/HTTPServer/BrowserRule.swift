@@ -1,45 +1,48 @@
 import NIOCore
 
-/// Keeps web pages away from a node that their visitor's browser can reach.
+/// Protects a node from cross-site requests and DNS rebinding by web pages in a browser that can reach it.
 ///
-/// A page of another site gives itself away by `Origin`. A page that has pointed its own name at the node's address
-/// sends none with a GET, but cannot hide that name in `Host`. Programs may use any `Host`, as they do behind a proxy.
+/// A cross-site request is identified by its `Origin`. A page that rebinds its own name to the node's address sends no
+/// `Origin` with a GET, but its name still appears in `Host`. Non-browser clients may use any `Host`, as they do behind
+/// a proxy.
 public struct BrowserRule: Hashable, Sendable {
     private var names: Set<String> = ["localhost", "127.0.0.1", "::1"]
 
     public init() {}
 
-    /// - Parameter text: a name or address; a scheme and a port around it are ignored.
-    /// - Returns: false when it is none.
+    /// Allows browsers to use a host name.
+    /// - Parameter text: A host name or IP address. A scheme and a port are ignored.
+    /// - Returns: False if `text` is neither.
     @discardableResult public mutating func allow(_ text: String) -> Bool {
         guard let name = Self.name(in: Self.authority(of: text) ?? text) else { return false }
         names.insert(name)
         return true
     }
 
-    /// Why the request is refused; nil when it is not.
+    /// Returns the reason for refusing the request, or nil if it is allowed.
     public func refusal(of request: APIRequest) -> String? {
         let headers = request.headers
         guard Self.isBrowser(headers) else { return nil }
         let host = headers["host"]
-        // An address cannot be pointed elsewhere, and under TLS the browser has checked the name against the certificate.
+        // An IP address cannot be rebound, and with TLS the browser has checked the name against the certificate.
         if let host, !request.source.isEncrypted {
             let name = Self.name(in: host)
             guard let name, names.contains(name) || Self.isAddress(name) else {
-                return "a browser may not reach this node as \(host.prefix(100))\(Self.advice(name))"
+                return "browser access to this node as \(host.prefix(100)) is not allowed\(Self.advice(name))"
             }
         }
         guard let origin = headers["origin"] else { return nil }
         let authority = Self.authority(of: origin)
         let name = authority.flatMap(Self.name)
-        // A page that came without TLS may be anybody's, and must not use the browser's client certificate.
+        // A page loaded without TLS could have been forged, so it must not use the browser's client certificate.
         let isOwn = authority == host?.lowercased() && (!request.source.isEncrypted || origin.hasPrefix("https:"))
         if let name, isOwn || names.contains(name) { return nil }
         return "a page from \(origin.prefix(100)) may not call this node\(Self.advice(name))"
     }
 
-    /// Over plain HTTP a browser sends no `Sec-Fetch-` fields, and a page may set `User-Agent`. So `Accept-Language`
-    /// counts too, except beside `Sec-Fetch-Mode` alone: that is the `fetch` of Node.js, and no page can set it.
+    /// Whether the headers come from a browser. Over plain HTTP a browser sends no `Sec-Fetch-` fields, and a page can
+    /// set `User-Agent`, so `Accept-Language` also counts. The exception is a request with `Sec-Fetch-Mode` but no
+    /// `Sec-Fetch-Site`: that is Node.js `fetch`, and a page cannot set that field.
     private static func isBrowser(_ headers: APIHeaders) -> Bool {
         if headers["origin"] != nil || headers["sec-fetch-site"] != nil { return true }
         // Deno's `fetch` offers Brotli without deflate. No browser does, and no page can set this field either.
@@ -74,7 +77,7 @@ public struct BrowserRule: Hashable, Sendable {
     }
 
     private static func isAddress(_ text: String) -> Bool {
-        // What does not parse is no address.
+        // Text that does not parse is not an IP address.
         (try? SocketAddress(ipAddress: text, port: 0)) != nil
     }
 }

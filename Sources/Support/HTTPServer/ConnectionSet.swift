@@ -1,14 +1,15 @@
 import Logging
 import NIOCore
 
-/// What the connections of one listener share: their number, their memory, one timer, and their end.
+/// The state that all connections of one listener share: the connection limit, the memory budget, the timeout timer and
+/// shutdown.
 ///
-/// It is the handler of the listening channel, and is used on that channel's event loop only.
+/// It is the handler of the listening channel, and is confined to that channel's event loop.
 final class ConnectionSet: ChannelDuplexHandler {
     typealias InboundIn = any Channel
     typealias OutboundIn = Never
 
-    /// One timer looks at all deadlines, because a timer for each request costs more than parsing the request.
+    /// One timer checks all deadlines, because a timer per request costs more than parsing the request.
     private static let sweepInterval = TimeAmount.milliseconds(500)
 
     let options: HTTPServerOptions
@@ -37,7 +38,7 @@ final class ConnectionSet: ChannelDuplexHandler {
 
     var count: Int { members.count }
 
-    // MARK: The listener
+    // MARK: Listener
 
     func channelActive(context: ChannelHandlerContext) {
         listener = context
@@ -56,7 +57,7 @@ final class ConnectionSet: ChannelDuplexHandler {
         if !isAcceptWithheld { context.read() }
     }
 
-    // MARK: The connections
+    // MARK: Connections
 
     func add(_ connection: ServerConnection) {
         members[ObjectIdentifier(connection)] = connection
@@ -81,9 +82,9 @@ final class ConnectionSet: ChannelDuplexHandler {
 
     // MARK: Memory
 
-    /// Notes how many bytes a connection holds from now on. Where that is more than there is room for, the connections
-    /// that have stalled longest are closed.
-    /// - Returns: false when all connections together still hold too much.
+    /// Records how many bytes a connection now holds. If that exceeds the memory budget, it closes the connections that
+    /// have been stalled longest.
+    /// - Returns: False if the total still exceeds the budget.
     @discardableResult func hold(_ bytes: Int, for connection: ServerConnection) -> Bool {
         let key = ObjectIdentifier(connection)
         if !holdings.isEmpty { heldBytes -= holdings.removeValue(forKey: key) ?? 0 }
@@ -103,9 +104,9 @@ final class ConnectionSet: ChannelDuplexHandler {
         }
     }
 
-    // MARK: The end
+    // MARK: Shutdown
 
-    /// - Parameter isGraceful: requests that have begun are answered first.
+    /// - Parameter isGraceful: Whether requests in progress get their responses before their connections close.
     func stop(isGraceful: Bool) {
         isStopping = true
         listener?.close(promise: nil)

@@ -1,10 +1,10 @@
 import NIOCore
 import Synchronization
 
-/// Runs Swift tasks on one event loop, so that a request's code runs where its connection's bytes are.
+/// Runs Swift tasks on one event loop, so that a request's handler runs on the same thread as its connection's I/O.
 ///
-/// A hop to the default executor's threads and back costs more than most handlers do. One commit wakes many requests, so
-/// their jobs cross to the loop together. A job must never block; reads of the store have threads of their own.
+/// A hop to the default executor and back costs more than most handlers. One commit wakes many requests, so their jobs
+/// are passed to the loop in one batch. A job must never block; store reads have their own threads.
 final class EventLoopTaskExecutor: TaskExecutor {
     private let eventLoop: any EventLoop
     private let waiting = Mutex<[UnownedJob]>([])

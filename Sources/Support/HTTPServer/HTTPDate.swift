@@ -1,11 +1,11 @@
 import Glibc
 
-/// The `Date` header (RFC 9110, section 5.6.7), made anew once a second.
+/// Caches the `Date` header (RFC 9110, section 5.6.7), and reformats it once a second.
 struct HTTPDateCache {
     private var second = Int.min
     private var cached = ""
 
-    /// The whole line, with its end.
+    /// Returns the complete header line, including CRLF.
     mutating func line() -> String {
         let now = time(nil)
         if second != now { (second, cached) = (now, "Date: \(Self.text(secondsSinceEpoch: now))\r\n") }

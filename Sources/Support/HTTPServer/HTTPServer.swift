@@ -5,10 +5,11 @@ import NIOHTTP1
 import NIOPosix
 import TLS
 
-/// The HTTP/1.1 listener: it collects a request, hands it to a closure and writes the answer.
+/// An HTTP/1.1 server that reads each request, passes it to a handler closure and writes the response.
 ///
-/// NIOHTTP1 parses; limits, deadlines, pipelining and the graceful stop are here. The listener and all its connections
-/// live on one event loop, so they share their state without locks. Nothing here knows routes, JSON or memories.
+/// NIOHTTP1 does the parsing. This module adds limits, timeouts, pipelining and graceful shutdown. The listener and all
+/// its connections run on one event loop, so they share state without locks. It knows nothing about routes, JSON or
+/// memories.
 public final class HTTPServer: Sendable {
     public typealias Handler = @Sendable (APIRequest) async -> APIResponse
 
@@ -21,11 +22,12 @@ public final class HTTPServer: Sendable {
     private let onBound: @Sendable (Int) -> Void
     private let connections: NIOLoopBoundBox<ConnectionSet>
 
+    /// Creates a server, which starts listening when `run` is called.
     /// - Parameters:
-    ///   - port: 0 takes a free one; `onBound` tells which.
-    ///   - tls: nil for plain HTTP.
-    ///   - onBound: called once, when connections are accepted, with the port.
-    ///   - handler: answers a request. It runs on the event loop between its waits, so it must not block.
+    ///   - port: The port to listen on. Zero picks a free one, which is passed to `onBound`.
+    ///   - tls: The TLS context, or nil for plain HTTP.
+    ///   - onBound: Called once with the port, when the server starts accepting connections.
+    ///   - handler: Produces the response to a request. It runs on the event loop, so it must not block.
     public init(
         host: String, port: Int, options: HTTPServerOptions = HTTPServerOptions(), tls: TLSContext? = nil,
         eventLoopGroup: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
@@ -43,12 +45,12 @@ public final class HTTPServer: Sendable {
             ConnectionSet(options: options, loop: loop, logger: logger, handler: handler), eventLoop: loop)
     }
 
-    /// A name is listened on at its first address alone. For `localhost` that is often `::1`, where nobody is found who
-    /// says 127.0.0.1; whoever says `localhost` tries both.
+    /// Maps `localhost` to 127.0.0.1. A host name is bound only at its first address, which for `localhost` is often
+    /// `::1`. Clients that dial 127.0.0.1 could not connect there, whereas clients that dial `localhost` try both.
     static func listened(_ host: String) -> String { host.lowercased() == "localhost" ? "127.0.0.1" : host }
 
     /// Listens until `stop` has ended all connections. Cancelling the task closes them at once.
-    /// - Throws: `HTTPServerError.cannotBind`, naming the address, when the socket cannot be had.
+    /// - Throws: `HTTPServerError.cannotBind`, with the address, if the socket cannot be bound.
     public func run() async throws {
         let listener = try await bind()
         onBound(listener.localAddress?.port ?? port)
@@ -59,7 +61,7 @@ public final class HTTPServer: Sendable {
     /// Cancelling the task closes them at once.
     public func stop() async throws { try await untilEnded { $0.stop(isGraceful: true) } }
 
-    /// How many connections are open, and how many bytes of large bodies and answers they hold.
+    /// Returns the number of open connections, and the bytes of large request and response bodies that they hold.
     public func load() async throws -> (connections: Int, heldBytes: Int) {
         try await loop.submit { (self.connections.value.count, self.connections.value.heldBytes) }.get()
     }
@@ -81,7 +83,8 @@ public final class HTTPServer: Sendable {
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .serverChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    // Without the pause, a process that is out of descriptors would spin on its listener.
+                    // Without accept backoff, a process that is out of file descriptors would busy-loop on its
+                    // listener.
                     try channel.pipeline.syncOperations.addHandlers(
                         AcceptBackoffHandler(shouldForwardIOErrorCaught: false), self.connections.value)
                 }
@@ -116,7 +119,7 @@ public final class HTTPServer: Sendable {
         limits.maxHeaderFieldSize = options.headerBytesMax
         limits.maxHeaderListSize = options.headerBytesMax
         limits.maxHeaderFieldCount = options.headerFieldsMax
-        // The decoder keeps whatever follows a request for another protocol, unless its buffer has a limit.
+        // Without a buffer limit, the decoder would buffer everything that follows a protocol upgrade request.
         let decoder = ByteToMessageHandler(
             HTTPRequestDecoder(limitConfiguration: limits), maximumBufferSize: 4 * options.headerBytesMax)
         try pipeline.addHandlers(decoder, ServerConnection(connections.value))

@@ -1,28 +1,29 @@
-/// The limits of the listener, and why it may fail to start.
+/// The limits, timeouts and socket settings of an `HTTPServer`.
 public struct HTTPServerOptions: Sendable {
-    /// Larger bodies are not kept; the handler is told with `APIRequest.bodyExceedsLimit`.
+    /// Larger bodies are discarded, and the handler sees `APIRequest.bodyExceedsLimit`.
     public var bodyBytesMax = APIRequest.bodyBytesMax
-    /// The limit of all header fields together, and of each of them.
+    /// The size limit for all header fields together, and for each single one.
     public var headerBytesMax = 65_536
     public var headerFieldsMax = 100
-    /// A connection that neither sends nor is being answered is closed after this many seconds.
+    /// A connection that is neither sending nor waiting for a response is closed after this many seconds.
     public var idleTimeoutSeconds: Int64
-    /// A request's head must be whole this long after the answer before it, however it trickles.
+    /// A request's head must be complete within this time after the previous response, even if bytes keep trickling in.
     public var headTimeoutSeconds: Int64
-    /// A request's body must be whole this long after its head.
+    /// A request's body must be complete within this time after its head.
     public var bodyTimeoutSeconds: Int64
-    /// A client that takes no piece of its answer for this long loses its connection.
+    /// A connection is closed if the client reads no chunk of its response for this long.
     public var sendTimeoutSeconds: Int64 = 60
-    /// The large bodies and answers of all connections together take no more memory than this.
+    /// The memory budget for the large request and response bodies of all connections together.
     public var heldBytesMax = 256 << 20
-    /// When that memory is needed, a connection that has not moved a byte for this long gives way.
+    /// When the memory budget is exhausted, connections that have made no progress for this long are closed.
     public var stallMilliseconds: Int64 = 1_000
-    /// Further connections wait in the listen queue.
+    /// The maximum number of open connections. Further ones wait in the listen queue.
     public var connectionsMax = 10_000
     public var backlog = 1_024
-    /// A Unix socket that only its owner may use, in place of host and port. The file must not exist.
+    /// The path of a Unix socket to use instead of host and port, accessible only to its owner. The file must not
+    /// exist.
     public var socketPath: String?
-    /// A listener with TLS also takes connections without.
+    /// Whether a TLS listener also accepts plaintext connections.
     public var allowsPlain = false
 
     public init(idleTimeoutSeconds: Int64 = 120, headTimeoutSeconds: Int64 = 120, bodyTimeoutSeconds: Int64 = 60) {
@@ -32,6 +33,7 @@ public struct HTTPServerOptions: Sendable {
     }
 }
 
+/// The reason that an `HTTPServer` failed to start.
 public enum HTTPServerError: Error, Sendable, CustomStringConvertible {
     case cannotBind(host: String, port: Int, reason: String)
 

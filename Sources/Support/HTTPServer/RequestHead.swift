@@ -1,14 +1,15 @@
 import NIOHTTP1
 import TextFormats
 
-/// What the head of a request says about the request and its connection, found in one pass over its fields.
+/// The request and its connection settings, extracted from a request head in one pass over the header fields.
 struct RequestHead {
     /// The request without its body.
     var request: APIRequest
     var framing = ResponseFraming()
     var declaredBytes = 0
     var expectsContinue = false
-    /// Two hosts may mean one thing to a proxy and another to this node (RFC 9112, section 3.2).
+    /// Whether the `Host` header is unambiguous. With two, a proxy and this node could disagree (RFC 9112, section
+    /// 3.2).
     var hasOneHost = false
 
     init(_ head: HTTPRequestHead, client: ClientPresence) {
@@ -31,17 +32,17 @@ struct RequestHead {
             } else if ASCII.equalIgnoringCase(name, "expect") {
                 expectsContinue = !framing.isOldVersion && ASCII.equalIgnoringCase(value, "100-continue")
             } else if framing.isOldVersion, ASCII.equalIgnoringCase(name, "transfer-encoding") {
-                // HTTP/1.0 has no chunks, so a proxy may have seen another end of this request than the parser.
+                // HTTP/1.0 has no chunked encoding, so a proxy and the parser may disagree on where this request ends.
                 framing.closes = true
             } else if ASCII.equalIgnoringCase(name, "upgrade") {
-                // The parser reads nothing behind an offer of another protocol, which Java's client makes by default.
+                // The parser stops after an upgrade request, which Java's HTTP client sends by default.
                 framing.closes = true
             }
         }
         hasOneHost = hosts == 1 || (hosts == 0 && framing.isOldVersion)
     }
 
-    /// The parser drops the blanks before a value, but not those behind it (RFC 9110, section 5.5).
+    /// Trims trailing whitespace. The parser strips only the leading whitespace of a value (RFC 9110, section 5.5).
     private static func withoutTrailingBlanks(_ value: String) -> String {
         var value = value
         while value.utf8.last == 0x20 || value.utf8.last == 0x09 { value.unicodeScalars.removeLast() }
@@ -52,7 +53,7 @@ struct RequestHead {
         var copy = whole
         return copy.withUTF8 { bytes in
             var target = bytes[...]
-            // The target may be in absolute form (RFC 9112, section 3.2.2); the authority is of no interest here.
+            // The target may be in absolute form (RFC 9112, section 3.2.2). Its authority is ignored.
             if target.first != UInt8(ascii: "/"), let scheme = target.firstRange(of: "://".utf8) {
                 guard let slash = target[scheme.upperBound...].firstIndex(of: UInt8(ascii: "/")) else {
                     return ("/", nil)

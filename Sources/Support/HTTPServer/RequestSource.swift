@@ -1,10 +1,10 @@
-/// What the connection of a request proves about its sender. No header has a say in it.
+/// The sender of a request, as established by its connection. Request headers have no influence on it.
 public struct RequestSource: Hashable, Sendable {
-    /// A certificate whose key the client holds, and which the allowlist or the cluster's authority stands for.
+    /// A client certificate that is on the allowlist or was verified with the cluster's CA. The client holds its key.
     public struct Certificate: Hashable, Sendable {
         /// The SHA-256 of its DER bytes.
         public var fingerprint: [UInt8]
-        /// Its common name, if the cluster's authority vouches for it.
+        /// Its common name, if it was verified with the cluster's CA.
         public var subject: String?
         /// Whether it is on the listener's allowlist.
         public var isListed: Bool
@@ -16,13 +16,13 @@ public struct RequestSource: Hashable, Sendable {
         }
     }
 
-    /// The client's IP address; nil on a Unix socket, and for a request that came by no connection.
+    /// The client's IP address. Nil on a Unix socket, and for a request that did not arrive over a connection.
     public var address: String?
     public var isEncrypted: Bool
     public var certificate: Certificate?
 
     public init(address: String? = nil, isEncrypted: Bool = false, certificate: Certificate? = nil) {
-        // A listener on `::` sees its IPv4 clients behind this prefix.
+        // A listener on `::` sees IPv4 clients as IPv4-mapped addresses, so strip that prefix.
         self.address = address.map { $0.hasPrefix("::ffff:") && $0.contains(".") ? String($0.dropFirst(7)) : $0 }
         self.isEncrypted = isEncrypted
         self.certificate = certificate

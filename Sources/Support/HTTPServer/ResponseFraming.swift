@@ -2,28 +2,28 @@ import NIOCore
 import NIOHTTP1
 import TextFormats
 
-/// The bytes around one answer (RFC 9112, sections 4 to 7).
+/// Encodes the status line, headers and chunk framing of one response (RFC 9112, sections 4 to 7).
 ///
-/// A small answer becomes one buffer and one system call. NIO's encoder would pass three parts through the pipeline.
+/// A small response becomes one buffer and one system call. NIO's encoder would pass three parts through the pipeline.
 struct ResponseFraming {
     static let permission = ByteBuffer(staticString: "HTTP/1.1 100 Continue\r\n\r\n")
     private static let beginning: StaticString = "HTTP/1.1 "
 
-    /// The request was of HTTP/1.0, which knows no chunks and closes unless it is told otherwise.
+    /// Whether the request was HTTP/1.0, which has no chunked encoding and closes the connection by default.
     var isOldVersion = false
     var hasBody = true
-    /// The connection ends with this answer.
+    /// Whether the connection is closed after this response.
     var closes = false
     private var isChunked = false
     private var hasBegun = false
 
-    /// The bytes with which every answer begins; nil when they were given out already.
+    /// Returns the bytes that start every response, or nil if they were already sent.
     mutating func takeBeginning() -> ByteBuffer? {
         defer { hasBegun = true }
         return hasBegun ? nil : ByteBuffer(staticString: Self.beginning)
     }
 
-    /// - Parameter date: the whole line of the `Date` header.
+    /// - Parameter date: The complete `Date` header line.
     mutating func head(of response: APIResponse, date: String, includesBody: Bool) -> ByteBuffer {
         var bytes = ByteBufferAllocator().buffer(capacity: 384 + (includesBody ? response.body.count : 0))
         if !hasBegun { bytes.writeStaticString(Self.beginning) }
@@ -65,13 +65,13 @@ struct ResponseFraming {
         }
     }
 
-    /// Control characters become blanks, so that no text in a field can end it and begin another.
+    /// Writes one header field. Control characters become spaces, which prevents header injection.
     private static func write(_ name: String, _ value: String, to bytes: inout ByteBuffer) {
         var (name, value) = (name, value)
-        bytes.writeWithUnsafeMutableBytes(minimumWritableBytes: name.utf8.count + value.utf8.count + 4) { room in
+        bytes.writeWithUnsafeMutableBytes(minimumWritableBytes: name.utf8.count + value.utf8.count + 4) { buffer in
             var count = 0
             func put(_ byte: UInt8) {
-                room[count] = byte
+                buffer[count] = byte
                 count += 1
             }
             name.withUTF8 { for byte in $0 { put(max(byte, 0x20)) } }
@@ -84,15 +84,15 @@ struct ResponseFraming {
         }
     }
 
-    /// - Parameter piece: must not be empty, because an empty chunk ends the body.
-    func framed(_ piece: ArraySlice<UInt8>) -> ByteBuffer {
-        var bytes = ByteBufferAllocator().buffer(capacity: piece.count + 16)
-        if isChunked { bytes.writeString(String(piece.count, radix: 16) + "\r\n") }
-        bytes.writeBytes(piece)
+    /// - Parameter chunk: Must not be empty, because an empty chunk ends the body.
+    func framed(_ chunk: ArraySlice<UInt8>) -> ByteBuffer {
+        var bytes = ByteBufferAllocator().buffer(capacity: chunk.count + 16)
+        if isChunked { bytes.writeString(String(chunk.count, radix: 16) + "\r\n") }
+        bytes.writeBytes(chunk)
         if isChunked { bytes.writeStaticString("\r\n") }
         return bytes
     }
 
-    /// What follows the last piece.
+    /// The bytes that follow the last chunk.
     var end: ByteBuffer { isChunked ? ByteBuffer(staticString: "0\r\n\r\n") : ByteBuffer() }
 }

@@ -2,35 +2,36 @@ import NIOCore
 import NIOHTTP1
 import TLS
 
-/// One client's connection: a request is read, answered and written out before the next one is looked at.
+/// One client connection. Each request is read, handled and responded to before the next one is processed.
 ///
-/// Reading and answering each have a state of their own, because a body that is too large is refused while the rest of
-/// it still arrives. Everything here runs on the listener's event loop.
+/// Input and output have separate states, because an oversized body is rejected while the rest of it is still arriving.
+/// All code here runs on the listener's event loop.
 final class ServerConnection: ChannelDuplexHandler {
     typealias InboundIn = HTTPServerRequestPart
     typealias OutboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
-    /// Bodies and answers up to this size are handled in one step on the event loop, and are not counted as held.
+    /// Bodies up to this size are handled in one step on the event loop, and do not count against the memory budget.
     static let smallBytesMax = 64 << 10
-    /// A socket that is closed with bytes unread takes back what it sent last, so the client gets time to close first.
+    /// How long the client gets to close first. Closing a socket with unread bytes resets it, which can discard the
+    /// response.
     private static let lingerTime = TimeAmount.seconds(2)
     private static let answersInARowMax = 8
 
     private enum Input {
         case head
         case body
-        /// The request is being answered without its body, whose rest must not be taken for the next request.
+        /// The request is handled without its body. The rest of the body is skipped, not parsed as the next request.
         case discardedBody
-        /// The request is whole; what arrives now waits in `queued`.
+        /// The request is complete. Further input waits in `queued`.
         case complete
         case ignored
     }
     private enum Output {
         case none
-        /// The handler, or the stream that it returned, is at work.
+        /// The handler, or the stream that it returned, is running.
         case working
-        /// The client has to take bytes before anything goes on.
+        /// Waiting for the client to read the bytes that were written.
         case sending
         case sent
     }
@@ -54,7 +55,7 @@ final class ServerConnection: ChannelDuplexHandler {
     private var framing = ResponseFraming()
     private var stream: Task<Void, Never>?
     private var inputDeadline = NIODeadline.distantFuture
-    /// When the client last sent a part of a request, or was given something to take.
+    /// When the client last sent part of a request, or was last sent part of a response.
     private(set) var lastProgress = NIODeadline.now()
 
     init(_ set: ConnectionSet) { self.set = set }
@@ -62,7 +63,7 @@ final class ServerConnection: ChannelDuplexHandler {
     var isIdle: Bool { input == .head }
     var waitsForClient: Bool { input == .body || output == .sending }
 
-    /// The time in which the server works on an answer never counts against the client.
+    /// When the connection times out. Time that the server spends on a response never counts against the client.
     var deadline: NIODeadline {
         switch output {
         case .working: .distantFuture
@@ -86,11 +87,11 @@ final class ServerConnection: ChannelDuplexHandler {
         set.hold(0, for: self)
     }
 
-    // MARK: Events of the channel
+    // MARK: Channel events
 
     func channelActive(context: ChannelHandlerContext) {
         self.context = context
-        // A socket that was reset may have no address any more, and must not pass for a Unix socket.
+        // A reset socket may have no address. It must not get nil, which stands for a Unix socket.
         if set.options.socketPath == nil {
             source = RequestSource(address: context.remoteAddress?.ipAddress ?? "unknown")
         }
@@ -123,14 +124,15 @@ final class ServerConnection: ChannelDuplexHandler {
         probeClient()
     }
 
-    /// Reading goes on during an answer, to notice a client that leaves, but only until a further request waits.
+    /// Keeps reading during a response, to detect a disconnect, but stops once another request is queued.
     func read(context: ChannelHandlerContext) {
         isReadWithheld = !queued.isEmpty
         if !isReadWithheld { context.read() }
     }
 
-    /// A client that has left and one that only stopped sending look alike until something is sent to them. Every answer
-    /// begins with the same bytes, so those go ahead: a client that is gone resets the connection, which ends its reads.
+    /// Distinguishes a disconnected client from one that only closed its output, which requires sending something.
+    /// Every response starts with the same bytes, so those are sent early. A disconnected client resets the connection,
+    /// which cancels its reads of the store.
     private func probeClient() {
         guard hasInputEnded, output == .working, let context, let bytes = framing.takeBeginning() else { return }
         context.writeAndFlush(wrapOutboundOut(bytes), promise: nil)
@@ -158,18 +160,21 @@ final class ServerConnection: ChannelDuplexHandler {
     }
 
     private func begin(_ head: HTTPRequestHead) {
-        let facts = RequestHead(head, client: presence)
-        (request, framing, input, lastProgress) = (facts.request, facts.framing, .body, .now())
+        let parsed = RequestHead(head, client: presence)
+        request = parsed.request
+        framing = parsed.framing
+        input = .body
+        lastProgress = .now()
         request.source = source
         inputDeadline = lastProgress + .seconds(set.options.bodyTimeoutSeconds)
-        guard facts.hasOneHost else { return refuse(.text(400, "a request of HTTP/1.1 has exactly one Host header")) }
-        if facts.declaredBytes > set.options.bodyBytesMax {
-            // A client that waits for permission may or may not send the body now, so nothing can follow it.
-            if facts.expectsContinue { framing.closes = true }
-            input = facts.expectsContinue ? .complete : .discardedBody
+        guard parsed.hasOneHost else { return refuse(.text(400, "a request of HTTP/1.1 has exactly one Host header")) }
+        if parsed.declaredBytes > set.options.bodyBytesMax {
+            // A client that expects 100 Continue may or may not send the body now, so the connection cannot be reused.
+            if parsed.expectsContinue { framing.closes = true }
+            input = parsed.expectsContinue ? .complete : .discardedBody
             request.bodyExceedsLimit = true
             dispatch()
-        } else if facts.expectsContinue {
+        } else if parsed.expectsContinue {
             context?.writeAndFlush(wrapOutboundOut(ResponseFraming.permission), promise: nil)
         }
     }
@@ -202,16 +207,16 @@ final class ServerConnection: ChannelDuplexHandler {
         send(response)
     }
 
-    // MARK: Answering
+    // MARK: Responding
 
     private func dispatch() {
         guard let loop = context?.eventLoop else { return }
         output = .working
         let (request, handler, connection) = (request, set.handler, NIOLoopBound(self, eventLoop: loop))
         self.request.body = []
-        // Parsing a large body takes milliseconds, for which the other connections must not wait.
+        // Parsing a large body takes milliseconds, so it runs off the event loop to avoid delaying other connections.
         let executor = request.body.count > Self.smallBytesMax ? nil : set.executor
-        // The task is never cancelled: a write of several steps is finished although its client has left.
+        // The task is never cancelled, so a multi-step write completes even if its client disconnects.
         Task.detached(executorPreference: executor) {
             let response = await handler(request)
             if loop.inEventLoop {
@@ -224,7 +229,7 @@ final class ServerConnection: ChannelDuplexHandler {
 
     private func send(_ response: APIResponse) {
         guard let context else { return }
-        // Only a read may be refused after the fact: a write has happened, and its client has to hear of it.
+        // Only a GET may be refused at this point. A write has already happened, so its client must get the response.
         guard set.hold(response.body.count, for: self) || request.method != "GET" else { return send(.outOfRoom) }
         if set.isStopping { framing.closes = true }
         let isWhole = response.stream == nil && response.body.count <= Self.smallBytesMax
@@ -236,8 +241,8 @@ final class ServerConnection: ChannelDuplexHandler {
         let logger = set.logger
         let path = request.path
         let connection = NIOLoopBound(self, eventLoop: loop)
-        let writer = BodyWriter { piece in
-            try await loop.flatSubmit { connection.value.sendPiece(piece, of: response.body.count, on: loop) }.get()
+        let writer = BodyWriter { chunk in
+            try await loop.flatSubmit { connection.value.sendPiece(chunk, of: response.body.count, on: loop) }.get()
         }
         stream = Task.detached(executorPreference: set.executor) {
             do {
@@ -245,34 +250,39 @@ final class ServerConnection: ChannelDuplexHandler {
                 try await response.stream?(writer)
                 loop.execute { connection.value.sendLast(connection.value.framing.end) }
             } catch {
-                // Without its last chunk, no client takes half an answer for a whole one.
-                logger.log(level: Task.isCancelled ? .debug : .notice, "the answer to \(path) was broken off: \(error)")
+                // Close without the final chunk, so that the client cannot mistake a partial response for a complete
+                // one.
+                logger.log(level: Task.isCancelled ? .debug : .notice, "the response to \(path) was aborted: \(error)")
                 loop.execute { connection.value.close() }
             }
         }
     }
 
-    /// Linux takes megabytes for a socket, and asks for more only when a third of them is gone, so a client that reads
-    /// slowly would seem not to read at all. `TCP_NOTSENT_LOWAT` makes the steps small, and leaves alone what is in flight.
+    /// Sets `TCP_NOTSENT_LOWAT`. Linux buffers megabytes per socket and reports it writable only when a third has
+    /// drained, so a slow client would appear stalled. The option makes these steps small without limiting the data in
+    /// flight.
     private static func limitUnsentBytes(of channel: any Channel) {
         _ = channel.setOption(.tcpOption(.init(rawValue: 25)), value: 128 << 10)
     }
 
     private func sendPiece(
-        _ piece: ArraySlice<UInt8>, of wholeBytes: Int, on loop: any EventLoop
+        _ chunk: ArraySlice<UInt8>, of wholeBytes: Int, on loop: any EventLoop
     ) -> EventLoopFuture<Void> {
         guard let context else { return loop.makeFailedFuture(ChannelError.ioOnClosedChannel) }
-        (output, lastProgress) = (.sending, .now())
-        // A stream holds what it cut the piece from, and the channel a copy of the piece.
-        set.hold(wholeBytes + 3 * piece.count, for: self)
-        let written = context.writeAndFlush(wrapOutboundOut(framing.framed(piece)))
+        output = .sending
+        lastProgress = .now()
+        // Count the body that the chunk was cut from, plus the stream's and the channel's copies of the chunk.
+        set.hold(wholeBytes + 3 * chunk.count, for: self)
+        let written = context.writeAndFlush(wrapOutboundOut(framing.framed(chunk)))
         written.assumeIsolated().whenSuccess { self.output = .working }
         return written
     }
 
     private func sendLast(_ bytes: ByteBuffer) {
         guard let context else { return }
-        (output, lastProgress, stream) = (.sending, .now(), nil)
+        output = .sending
+        lastProgress = .now()
+        stream = nil
         context.writeAndFlush(wrapOutboundOut(bytes)).assumeIsolated().whenComplete { result in
             guard case .success = result else { return self.close() }
             self.output = .sent
@@ -281,25 +291,29 @@ final class ServerConnection: ChannelDuplexHandler {
         }
     }
 
-    /// The request was read to its end and its answer is out.
+    /// Ends the current request once it has been fully read and its response has been sent.
     private func finish() {
         guard let context else { return }
         answersInARow = queued.isEmpty ? 0 : answersInARow + 1
         guard answersInARow <= Self.answersInARowMax else {
-            // The event loop looks at no socket while tasks follow each other, so a pipeline has to pause.
+            // The event loop polls no sockets while tasks keep arriving, so a pipelining client must pause now and
+            // then.
             output = .working
             answersInARow = 0
             context.eventLoop.assumeIsolated().scheduleTask(in: .microseconds(500)) { self.finish() }
             return
         }
-        (output, lastProgress) = (.none, .now())
+        output = .none
+        lastProgress = .now()
         if framing.closes || set.isStopping {
             if hasInputEnded { return close() }
-            (input, inputDeadline) = (.ignored, lastProgress + Self.lingerTime)
+            input = .ignored
+            inputDeadline = lastProgress + Self.lingerTime
             queued.removeAll()
             context.close(mode: .output, promise: nil)
         } else {
-            (input, framing) = (.head, ResponseFraming())
+            input = .head
+            framing = ResponseFraming()
             inputDeadline = lastProgress + .seconds(set.options.headTimeoutSeconds)
             while input != .complete, let next = queued.popFirst() { arrived(next) }
         }
@@ -310,11 +324,14 @@ final class ServerConnection: ChannelDuplexHandler {
 extension APIResponse {
     fileprivate static let malformed = text(
         400,
-        "the request is not valid HTTP/1.1, or its head is too large; "
-            + "in a URL, blanks and letters beyond ASCII must be percent-encoded")
+        """
+        the request is not valid HTTP/1.1, or its headers are too large; in a URL, spaces and non-ASCII characters \
+        must be percent-encoded
+        """
+    )
 
     fileprivate static var outOfRoom: APIResponse {
-        var response = json(503, Array(#"{"error":"too many large requests and answers are under way"}"#.utf8))
+        var response = json(503, Array(#"{"error":"too many large requests and responses are in progress"}"#.utf8))
         response.headers["retry-after"] = "1"
         return response
     }

@@ -1,6 +1,4 @@
-/// Files that never change while the server runs, such as the pages of a console.
-///
-/// They are looked up by name in memory, so no path that a client sends can reach the file system.
+/// Serves files that never change while the server runs, such as the web console's pages.
 public struct StaticFiles: Sendable {
     private static let contentTypes: [Substring: String] = [
         "html": "text/html; charset=utf-8", "css": "text/css; charset=utf-8", "js": "text/javascript; charset=utf-8",
@@ -9,10 +7,11 @@ public struct StaticFiles: Sendable {
     ]
     private var responses: [String: APIResponse] = [:]
 
-    /// - Parameter files: contents by path, such as `/console/index.html`. An `index.html` also answers for its directory.
+    /// - Parameter files: File contents by path, such as `/console/index.html`. An `index.html` is also served for its
+    ///   directory.
     public init(_ files: [String: [UInt8]]) {
         for (path, bytes) in files {
-            // The tag is FNV-1a of the content, so that all nodes of one build agree on it.
+            // The ETag is the FNV-1a hash of the content, so that all nodes of one build agree on it.
             let hash = bytes.reduce(UInt64(0xcbf2_9ce4_8422_2325)) { ($0 ^ UInt64($1)) &* 0x100_0000_01b3 }
             let type = path.split(separator: ".").last.flatMap { Self.contentTypes[$0] }
             let headers = APIHeaders([
@@ -23,7 +22,7 @@ public struct StaticFiles: Sendable {
         }
     }
 
-    /// - Returns: nil when the path names none of the files.
+    /// Returns the response for a file, or nil if no file has the request's path.
     public func respond(to request: APIRequest) -> APIResponse? {
         guard let found = responses[request.path.hasSuffix("/") ? request.path + "index.html" : request.path] else {
             return nil

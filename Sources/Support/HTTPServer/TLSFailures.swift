@@ -2,8 +2,8 @@ import Logging
 import NIOCore
 import TLS
 
-/// Tells the log who was turned away, and why. Every port on a network sees many failed handshakes, and they must not
-/// look like a fault of this node.
+/// Logs which clients failed the TLS handshake, and why. Any network port sees many failed handshakes, so they are
+/// logged at low levels and do not look like a fault of this node.
 final class TLSFailures: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     private let client: SocketAddress?
@@ -17,22 +17,23 @@ final class TLSFailures: ChannelInboundHandler {
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         guard let error = error as? TLSError else { return context.fireErrorCaught(error) }
         switch error {
-        // HTTP says itself where a request ends, and many clients hang up without a word.
+        // HTTP has its own message framing, and many clients close without `close_notify`.
         case .truncated: return
         case .notListed, .noClientCertificate, .notVouched, .withdrawn: log(.notice, error)
         case .plainHTTP: explain(error, context)
-        // Whoever only looks whether the port is open does this too.
+        // Port scanners and health checks cause these errors too.
         default: log(.debug, error)
         }
         context.fireErrorCaught(error)
     }
 
-    /// A client that only saw its connection close could not tell whether its write took effect, nor what to change.
+    /// Sends a plaintext 400. After a silent close, the client could not tell whether its write took effect or what to
+    /// fix.
     private func explain(_ error: TLSError, _ context: ChannelHandlerContext) {
         log(.debug, error)
         let body = "\(error)\n"
         let head = "HTTP/1.1 400 Bad Request\r\nconnection: close\r\ncontent-length: \(body.utf8.count)\r\n\r\n"
-        // Without the handler the connection is closed already. What its context writes is not encrypted.
+        // If the TLS handler is gone, the connection is already closed. Writes through its context bypass encryption.
         let socket = try? context.pipeline.syncOperations.context(handlerType: TLSHandler.self)
         socket?.writeAndFlush(NIOAny(ByteBuffer(string: head + body)), promise: nil)
     }

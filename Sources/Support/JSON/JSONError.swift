@@ -1,11 +1,12 @@
-/// Why a text is not JSON, and where.
+/// A JSON syntax error and its position.
 ///
 /// An error never contains the document itself, because errors end up in logs.
 public struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
+    /// The kind of syntax error.
     public enum Kind: Hashable, Sendable {
         /// The input ended inside a value, or there was none at all.
         case unexpectedEnd
-        /// A byte that cannot stand here.
+        /// A byte that is not allowed at this position.
         case unexpectedByte(UInt8)
         case invalidUTF8
         /// A raw control character inside a string.
@@ -22,9 +23,9 @@ public struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
         case trailingCharacters
     }
     public var kind: Kind
-    /// 1-based.
+    /// The line number, starting at 1.
     public var line: Int
-    /// 1-based, in bytes.
+    /// The column in bytes, starting at 1.
     public var column: Int
 
     public init(kind: Kind, line: Int, column: Int) {
@@ -33,7 +34,7 @@ public struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
         self.column = column
     }
 
-    /// What is wrong, without the place.
+    /// A description of the error without its position.
     public var reason: String {
         switch kind {
         case .unexpectedEnd: "unexpected end of input"

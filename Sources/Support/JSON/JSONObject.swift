@@ -1,8 +1,9 @@
-/// The members of a JSON object, kept in the order the canonical encoding wants.
+/// The members of a JSON object, stored in the order of the canonical encoding.
 ///
 /// Keys are unique and sorted by their UTF-8 bytes. Swift's string comparison is avoided, because Unicode equivalence
 /// would make two different byte strings one key.
 public struct JSONObject: Hashable, Sendable {
+    /// One key and its value.
     public struct Member: Hashable, Sendable {
         public var key: String
         public var value: JSONValue
@@ -12,7 +13,7 @@ public struct JSONObject: Hashable, Sendable {
         }
     }
 
-    /// Sorted bytewise by key, without duplicates.
+    /// The members, sorted bytewise by key and without duplicates.
     public private(set) var members: [Member]
 
     public init() { members = [] }
@@ -24,8 +25,8 @@ public struct JSONObject: Hashable, Sendable {
         for (key, value) in unsorted { self[key] = value }
     }
 
-    /// Takes over members from the parser.
-    /// - Returns: nil and the repeated key when two members have the same key.
+    /// Creates an object from the parser's members, checking for duplicate keys.
+    /// - Returns: The object, or nil and the duplicate key.
     static func checked(_ unsorted: [Member]) -> (object: JSONObject?, duplicateKey: String?) {
         var members = unsorted
         var sorted = true
@@ -49,7 +50,7 @@ public struct JSONObject: Hashable, Sendable {
     public var count: Int { members.count }
     public var isEmpty: Bool { members.isEmpty }
 
-    /// Setting nil removes the member; JSON null is `.some(.null)`.
+    /// Accesses the value for a key. Setting nil removes the member; JSON null is `.some(.null)`.
     public subscript(key: String) -> JSONValue? {
         get {
             let (index, found) = position(of: key)
@@ -66,7 +67,7 @@ public struct JSONObject: Hashable, Sendable {
         }
     }
 
-    /// Binary search: where the key is, or where it belongs.
+    /// Finds the key's index by binary search, or the index at which to insert it.
     private func position(of key: String) -> (index: Int, found: Bool) {
         var low = 0
         var high = members.count
@@ -82,7 +83,7 @@ public struct JSONObject: Hashable, Sendable {
         return (low, found)
     }
 
-    /// Bytewise order. Swift's own `<` on strings folds canonical equivalents together.
+    /// Compares keys bytewise. Swift's `<` on strings treats canonically equivalent strings as equal.
     static func precedes(_ left: String, _ right: String) -> Bool {
         left.utf8.lexicographicallyPrecedes(right.utf8)
     }

@@ -1,4 +1,4 @@
-/// Strings and numbers of the parser.
+/// The parsing of strings and numbers.
 ///
 /// Invalid UTF-8 is an error rather than replaced by U+FFFD, and an integer that fits in 64 bits is never rounded.
 extension JSONParser {
@@ -6,7 +6,7 @@ extension JSONParser {
     mutating func string() throws(Failure) -> String {
         offset += 1
         let start = offset
-        // Most strings have no escape: one scan, one validated copy.
+        // Fast path: most strings have no escapes and need only one scan and one validated copy.
         while offset < buffer.count {
             let byte = buffer[offset]
             if byte == UInt8(ascii: "\"") {
@@ -29,7 +29,7 @@ extension JSONParser {
         return text
     }
 
-    /// How many leading bytes are whole, valid UTF-8; only asked once something is known to be wrong.
+    /// Returns the length of the longest valid UTF-8 prefix. It is called only to locate an error.
     private static func validPrefixLength(_ bytes: UnsafeBufferPointer<UInt8>) -> Int {
         var decoder = UTF8()
         var iterator = bytes.makeIterator()
@@ -42,7 +42,7 @@ extension JSONParser {
         }
     }
 
-    /// The rest of a string after its first backslash was met at `offset`.
+    /// Reads the rest of a string whose first backslash is at `offset`.
     private mutating func escapedString(from start: Int) throws(Failure) -> String {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(offset - start + 64)
@@ -89,7 +89,7 @@ extension JSONParser {
         }
     }
 
-    /// The scalar of `\uXXXX` (`offset` behind the `u`), joined with its second half when it is a surrogate pair.
+    /// Reads a `\uXXXX` escape, with `offset` just after the `u`. For a surrogate pair it also reads the second half.
     private mutating func unicodeEscape(start: Int) throws(Failure) -> Unicode.Scalar {
         let first = try hexadecimalUnit(start: start)
         if let scalar = Unicode.Scalar(first) { return scalar }

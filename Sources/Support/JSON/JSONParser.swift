@@ -1,13 +1,10 @@
-// A strict RFC 8259 parser over bytes.
-//
-// Its input comes from the network, so nesting is limited and no read may pass the end of the buffer.
-
+/// The entry points for parsing JSON.
 extension JSONValue {
     /// Parses exactly one document.
     /// - Parameters:
-    ///   - bytes: UTF-8, at most one document with whitespace around it.
-    ///   - depthMax: how many arrays and objects may be open at once; bounds the stack.
-    /// - Throws: `JSONError` with kind and place.
+    ///   - bytes: One UTF-8 document, optionally surrounded by whitespace.
+    ///   - depthMax: The maximum nesting depth of arrays and objects, which bounds the stack.
+    /// - Throws: `JSONError` with the kind of error and its position.
     public static func parse(_ bytes: [UInt8], depthMax: Int = 128) throws(JSONError) -> JSONValue {
         let result: Result<JSONValue, JSONError> = bytes.withUnsafeBufferPointer { buffer in
             parse(buffer: buffer, depthMax: depthMax)
@@ -24,7 +21,7 @@ extension JSONValue {
         return try result.get()
     }
 
-    /// Parses from borrowed memory; nothing of it is kept.
+    /// Parses exactly one document from a borrowed buffer, which is not retained.
     public static func parse(
         buffer: UnsafeBufferPointer<UInt8>, depthMax: Int = 128
     ) -> Result<JSONValue, JSONError> {
@@ -37,8 +34,11 @@ extension JSONValue {
     }
 }
 
+/// A strict RFC 8259 parser over bytes.
+///
+/// Its input comes from the network, so nesting is limited and no read may pass the end of the buffer.
 struct JSONParser {
-    /// Kind and byte offset; line and column are worked out only when something failed.
+    /// An error with its byte offset. Line and column are computed only after a failure.
     struct Failure: Error {
         var kind: JSONError.Kind
         var offset: Int
@@ -83,7 +83,7 @@ struct JSONParser {
         }
     }
 
-    /// The next byte that is not whitespace, without taking it.
+    /// Returns the next non-whitespace byte without consuming it.
     private mutating func peek() throws(Failure) -> UInt8 {
         skipWhitespace()
         guard offset < buffer.count else { throw Failure(kind: .unexpectedEnd, offset: offset) }

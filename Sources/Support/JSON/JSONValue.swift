@@ -1,8 +1,7 @@
-/// A JSON document as a value.
+/// A JSON value.
 ///
-/// Integers and fractions stay distinct, and keys are compared by their bytes. The type does not depend on Foundation.
-///
-/// One JSON value. Numbers without fraction or exponent stay integers when they fit 64 bits.
+/// Numbers without a fraction or exponent stay integers if they fit in 64 bits. Object keys are compared bytewise. The
+/// type does not depend on Foundation.
 public enum JSONValue: Hashable, Sendable {
     case null
     case bool(Bool)
@@ -17,12 +16,12 @@ public enum JSONValue: Hashable, Sendable {
 }
 
 extension JSONValue {
-    /// The integer, when this is one and `Int` holds it.
+    /// The value as an `Int`, if it is an integer that fits.
     public var integerValue: Int? {
         guard case .integer(let value) = self else { return nil }
         return Int(exactly: value)
     }
-    /// The number as a double: integers widen, everything else is nil.
+    /// The value as a `Double`, or nil if it is not a number. Integers are converted.
     public var doubleValue: Double? {
         switch self {
         case .integer(let value): Double(value)
@@ -52,7 +51,7 @@ extension JSONValue {
     /// The member of an object; nil for other values and absent keys.
     public subscript(key: String) -> JSONValue? { objectValue?[key] }
 
-    /// How error messages call this kind of value.
+    /// The name of this kind of value, for error messages.
     public var kindName: String {
         switch self {
         case .null: "null"
@@ -66,7 +65,7 @@ extension JSONValue {
     }
 }
 
-// Not by nil literal: `value == nil` would then compare with JSON null instead of asking for absence.
+// Not `ExpressibleByNilLiteral`: `value == nil` would then compare with JSON null instead of testing for absence.
 extension JSONValue: ExpressibleByBooleanLiteral, ExpressibleByIntegerLiteral,
     ExpressibleByFloatLiteral, ExpressibleByStringLiteral, ExpressibleByArrayLiteral, ExpressibleByDictionaryLiteral
 {

@@ -1,8 +1,8 @@
-/// How doubles are written.
+/// The formatting of doubles.
 ///
-/// The digits are the shortest that read back as the same double; Swift's own printer finds them. Decimal exponents -5
-/// < e <= 16 use positional notation and always keep a fraction. Everything else is written like `1.5e300` or `1e-7`,
-/// which is what existing clients are used to.
+/// The digits are the shortest that round-trip, taken from Swift's own `description`. Decimal exponents in the range -5
+/// < e <= 16 use positional notation and always have a fraction. Other values are written like `1.5e300` or `1e-7`,
+/// which is the format that existing clients expect.
 extension JSONWriter {
     static func append(_ value: Double, to bytes: inout [UInt8]) {
         guard value.isFinite else {
@@ -43,7 +43,7 @@ extension JSONWriter {
         bytes.append(contentsOf: String(exponent).utf8)
     }
 
-    /// Digits without leading or trailing zeros, and how many of them stand before the decimal point.
+    /// Returns the digits without leading or trailing zeros, and how many of them precede the decimal point.
     private static func decimal(_ magnitude: Double) -> (digits: [UInt8], pointPosition: Int) {
         var digits: [UInt8] = []
         var pointPosition = 0

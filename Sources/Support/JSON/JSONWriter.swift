@@ -1,18 +1,21 @@
-/// Appends canonical JSON to bytes: compact, keys in the order the caller writes them (canonical callers write them
-/// sorted bytewise), slashes and non-ASCII not escaped, whole doubles with a fraction, shortest round-trip digits.
+/// Writes canonical JSON into a byte array.
 ///
-/// The writer builds no tree, so hot paths can write their fields straight into the output.
+/// The output is compact. Slashes and non-ASCII characters are not escaped, doubles use the shortest digits that
+/// round-trip, and whole doubles keep a fraction. Keys appear in the order written, so canonical output requires the
+/// caller to sort them bytewise. The writer builds no tree, so hot paths can write their fields straight into the
+/// output.
 public struct JSONWriter: Sendable {
     public private(set) var bytes: [UInt8]
     private var needsComma = false
 
-    /// - Parameter capacity: bytes to reserve, a guess.
+    /// - Parameter capacity: An estimate of the output size in bytes.
     public init(capacity: Int = 256) {
         bytes = []
         bytes.reserveCapacity(capacity)
     }
 
-    /// Hands over what was written so far. The text goes on where it stands, so it can be sent in pieces.
+    /// Removes and returns the bytes written so far. Writing then continues the same document, so it can be sent in
+    /// chunks.
     public mutating func takeBytes() -> [UInt8] { exchange(&bytes, with: []) }
 
     public mutating func beginObject() { open(UInt8(ascii: "{")) }
@@ -34,7 +37,7 @@ public struct JSONWriter: Sendable {
         needsComma = true
     }
 
-    /// A key that needs no escaping.
+    /// Writes a literal key, which must not need escaping.
     public mutating func key(_ name: StaticString) {
         comma()
         bytes.append(UInt8(ascii: "\""))
@@ -43,7 +46,7 @@ public struct JSONWriter: Sendable {
         bytes.append(UInt8(ascii: ":"))
         needsComma = false
     }
-    /// A key from data.
+    /// Writes a key from run-time data, escaping it.
     public mutating func key(text: String) {
         comma()
         quoted(text)
@@ -55,7 +58,8 @@ public struct JSONWriter: Sendable {
     public mutating func bool(_ value: Bool) { raw(value ? "true" : "false") }
     public mutating func integer(_ value: some FixedWidthInteger) { raw(String(value)) }
 
-    /// A finite double in shortest round-trip form; JSON has no infinities, they become null.
+    /// Writes a double in its shortest round-trip form. Infinities and NaN become `null`, because JSON cannot express
+    /// them.
     public mutating func double(_ value: Double) {
         comma()
         JSONWriter.append(value, to: &bytes)
@@ -68,12 +72,12 @@ public struct JSONWriter: Sendable {
     public mutating func string(_ value: String?) {
         if let value { string(value) } else { null() }
     }
-    /// JSON text that is already in canonical form, copied as it is.
+    /// Copies JSON text that is already in canonical form.
     public mutating func raw(_ text: String) {
         comma()
         bytes.append(contentsOf: text.utf8)
     }
-    /// JSON bytes that are already in canonical form, copied as they are.
+    /// Copies JSON bytes that are already in canonical form.
     public mutating func raw(_ json: [UInt8]) {
         comma()
         bytes.append(contentsOf: json)
@@ -140,18 +144,18 @@ public struct JSONWriter: Sendable {
 }
 
 extension JSONValue {
-    /// Canonical bytes.
+    /// Returns the canonical encoding as UTF-8.
     public func encoded() -> [UInt8] {
         var writer = JSONWriter()
         writer.value(self)
         return writer.bytes
     }
-    /// Canonical text.
+    /// The canonical encoding as a string.
     public var text: String { String(decoding: encoded(), as: UTF8.self) }
 }
 
 extension JSONObject {
-    /// Canonical text.
+    /// The canonical encoding as a string.
     public var text: String {
         var writer = JSONWriter()
         writer.object(self)

@@ -1,8 +1,9 @@
-/// Escaping of the characters that control a terminal or disguise a text: C0, DEL, C1, bidirectional controls, and the line
-/// and paragraph separators.
+/// Escapes the characters that can control a terminal or disguise text: C0, DEL, C1, bidirectional controls, and the
+/// line and paragraph separators.
 ///
-/// The notation is JSON's, and backslashes are left alone. So escaped JSON parses to the same values, and escaping twice
-/// changes nothing. This is for output only: canonical JSON, which enters the digest, does not use it.
+/// It uses JSON's escape notation and leaves backslashes unchanged. Escaped JSON therefore parses to the same values,
+/// and escaping twice changes nothing. It is for display only: canonical JSON, which is part of the state digest, does
+/// not use it.
 extension String {
     /// The text as one line, with all control characters escaped.
     package var escapedLine: String { escapingControls(keepsLayout: false) }

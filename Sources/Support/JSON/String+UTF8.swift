@@ -1,7 +1,7 @@
-/// Texts from bytes that have to be UTF-8.
+/// Fast UTF-8 validation.
 extension String {
-    /// As `init?(validating:as:)`, which looks up type metadata at every call. That costs more than the check of a short
-    /// text, and ASCII needs no check.
+    /// Like `init?(validating:as:)`, with a fast path for ASCII. The standard initializer looks up type metadata on
+    /// every call, which costs more than validating a short string.
     package init?(checkingUTF8 bytes: UnsafeBufferPointer<UInt8>) {
         if bytes.reduce(0, |) < 0x80 {
             self.init(decoding: bytes, as: UTF8.self)

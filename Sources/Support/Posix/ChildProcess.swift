@@ -1,11 +1,7 @@
-// A child process in its own process group, and the moment it ends.
-//
-// A pid is never signalled after it was reaped, because it may by then belong to another process.
-
 import Foundation
 import Synchronization
 
-/// How a child ended.
+/// How a child process ended.
 public enum ChildExit: Hashable, Sendable, CustomStringConvertible {
     case code(Int32)
     case signal(Int32)
@@ -18,6 +14,9 @@ public enum ChildExit: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
+/// A running child process in its own process group, which can be signalled and awaited.
+///
+/// A pid is never signalled after it was reaped, because it may by then belong to another process.
 public final class ChildProcess: Sendable {
     private struct State {
         var exit: ChildExit?
@@ -28,14 +27,14 @@ public final class ChildProcess: Sendable {
     public let processID: pid_t
     private let state = Mutex(State())
 
-    /// Starts `executable` with stdin closed and both outputs appended to a file.
+    /// Starts `executable` with stdin from `/dev/null`, and with stdout and stderr appended to a file.
     ///
-    /// The child gets its own process group, so that a Ctrl-C at the terminal reaches only its parent, and default
-    /// signal handling, because ignored signals would be inherited.
+    /// The child gets its own process group, so that Ctrl-C at the terminal reaches only the parent. Its signal
+    /// handling is reset to the defaults, because ignored signals would otherwise be inherited.
     /// - Parameters:
-    ///   - environment: variables on top of this process's own.
-    ///   - input: a descriptor that becomes its standard input. Such a child also leaves the terminal's session.
-    ///   - output: a descriptor that takes its standard output, in place of the file.
+    ///   - environment: Variables to add to this process's environment.
+    ///   - input: A descriptor to use as standard input. If given, the child also gets its own session.
+    ///   - output: A descriptor to use as standard output, instead of the file.
     /// - Throws: `ToolError` naming the executable or the file.
     public init(
         executable: String, arguments: [String], outputPath: String, environment: [String: String] = [:],
@@ -53,15 +52,15 @@ public final class ChildProcess: Sendable {
             posix_spawn_file_actions_adddup2(&actions, 1, 2)
             if let output { posix_spawn_file_actions_adddup2(&actions, output, 1) }
         }
-        // The thread keeps this object alive until the child is reaped: no zombie, no lost exit.
+        // The thread retains this object until the child is reaped, so no zombie remains and the exit status is kept.
         Thread.detachNewThread { self.reap() }
     }
 
-    /// Set once the child has ended and was reaped.
+    /// The exit status, once the child has ended and been reaped.
     public var exit: ChildExit? { state.withLock { $0.exit } }
 
     /// Signals the child unless it was reaped.
-    /// - Returns: whether there was a child to signal.
+    /// - Returns: Whether the signal was sent.
     @discardableResult
     public func send(_ signal: Int32) -> Bool {
         state.withLock { state in
@@ -71,8 +70,8 @@ public final class ChildProcess: Sendable {
         }
     }
 
-    /// Waits until the child ended.
-    /// - Returns: nil when it has not within `limit`.
+    /// Waits for the child to exit.
+    /// - Returns: Nil if it does not exit within `limit`.
     public func exited(within limit: Duration) async -> ChildExit? {
         await withCheckedContinuation { continuation in
             let waiter: Int? = state.withLock { state in
@@ -95,13 +94,13 @@ public final class ChildProcess: Sendable {
 
     private func giveUp(_ waiter: Int) {
         let continuation = state.withLock { state -> CheckedContinuation<ChildExit?, Never>? in
-            guard let place = state.waiters.firstIndex(where: { $0.id == waiter }) else { return nil }
-            return state.waiters.remove(at: place).continuation
+            guard let index = state.waiters.firstIndex(where: { $0.id == waiter }) else { return nil }
+            return state.waiters.remove(at: index).continuation
         }
         continuation?.resume(returning: nil)
     }
 
-    /// Blocks this thread until the child ended, then takes its status.
+    /// Blocks the calling thread until the child exits, then records its status.
     private func reap() {
         var info = siginfo_t()
         // WNOWAIT leaves the zombie, so that the pid cannot be reused before the lock is held.

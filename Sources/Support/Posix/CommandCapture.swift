@@ -1,13 +1,14 @@
 import Foundation
 
-/// Runs another program to its end and takes what it printed.
+/// Runs a program to completion and captures its standard output.
 ///
 /// The amount of output read is bounded. No shell is involved, so arguments need no quoting.
 public enum CommandCapture {
+    /// Runs a program and returns its output.
     /// - Parameters:
-    ///   - executable: looked up in PATH.
-    ///   - bytesMax: what is read at most; the rest is dropped with the program.
-    /// - Returns: its standard output, or nil when it is not there or did not end with 0.
+    ///   - executable: The program's name, looked up in PATH.
+    ///   - bytesMax: The maximum number of bytes to read. At that limit the pipe is closed, and the rest is discarded.
+    /// - Returns: Its standard output, or nil if the program is not installed or exits with an error.
     public static func output(of executable: String, _ arguments: [String], bytesMax: Int) -> [UInt8]? {
         var ends: [Int32] = [-1, -1]
         guard pipe(&ends) == 0 else { return nil }
@@ -23,14 +24,14 @@ public enum CommandCapture {
                 posix_spawn_file_actions_addopen(&actions, 2, "/dev/null", O_WRONLY, 0)
             }
         } catch {
-            // Not installed: to the caller the same as having nothing to say.
+            // The program is not installed, which callers treat as having no output.
             close(readEnd)
             close(writeEnd)
             return nil
         }
         close(writeEnd)
         let bytes = drain(readEnd, bytesMax: bytesMax)
-        // Closing our end stops a program that still writes.
+        // Closing the read end stops a program that is still writing.
         close(readEnd)
         var status: Int32 = 0
         while waitpid(processID, &status, 0) < 0 && errno == EINTR {}

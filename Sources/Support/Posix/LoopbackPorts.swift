@@ -1,15 +1,15 @@
 import Foundation
 
-/// Ports on 127.0.0.1 that nobody listens on.
+/// Finds unused ports on 127.0.0.1.
 ///
-/// The kernel only says that a port was free a moment ago. Another process may still take it first.
+/// A port is only known to have been free a moment ago. Another process may still take it first.
 public enum LoopbackPorts {
-    /// Below the range from which the kernel gives ports to outgoing connections, so that a node that was killed finds
-    /// its port free when it comes back.
+    /// These ports are below the kernel's ephemeral range, so that a killed node finds its port still free when it
+    /// restarts.
     private static let candidates = 15_000...31_999
     private static let attemptsMax = 2000
 
-    /// Whether a listener could be bound there now.
+    /// Whether a listener can currently bind to this port.
     public static func isFree(_ port: Int) -> Bool {
         let descriptor = socket(AF_INET, streamType, 0)
         guard descriptor >= 0 else { return false }
@@ -28,7 +28,7 @@ public enum LoopbackPorts {
         return bound == 0 && listen(descriptor, 1) == 0
     }
 
-    /// - Parameter count: how many different ports are wanted.
+    /// Returns `count` distinct free ports, chosen at random.
     public static func free(_ count: Int) throws(ToolError) -> [Int] {
         var ports: [Int] = []
         var attempts = 0
@@ -36,7 +36,7 @@ public enum LoopbackPorts {
             attempts += 1
             guard attempts <= attemptsMax else {
                 let range = "\(candidates.lowerBound) and \(candidates.upperBound)"
-                throw ToolError("no \(count) free ports between \(range)")
+                throw ToolError("cannot find \(count) free ports between \(range)")
             }
             let port = Int.random(in: candidates)
             if !ports.contains(port) && isFree(port) { ports.append(port) }

@@ -1,15 +1,15 @@
 import Foundation
 import Synchronization
 
-/// Ctrl-C and SIGTERM as events instead of sudden death, so that children and directories can be cleaned up.
+/// Turns SIGINT and SIGTERM into task cancellation, so that child processes and directories can be cleaned up.
 ///
-/// The handlers stay installed from the first use until the process ends, because installing them anew would miss
-/// signals in later uses. A second signal ends the process at once, and so does, shortly after, one that nobody
-/// handles.
+/// The handlers stay installed from the first use until the process exits, because reinstalling them would miss
+/// signals. A second signal exits the process at once. A signal that no `run` call handles exits it after a short
+/// delay.
 public enum SignalTrap {
-    /// Runs `body`; the first signal calls `onSignal` and cancels the body's task, a second one ends the process. One
-    /// that came since the last use counts as the first.
-    /// - Returns: the body's result and the signal that came, if any.
+    /// Runs `body`. The first signal calls `onSignal` and cancels the body's task, and a second one exits the process.
+    /// A signal that arrived since the previous call counts as the first.
+    /// - Returns: The body's result, and the signal that was received, if any.
     public static func run<Result: Sendable>(
         onSignal: @escaping @Sendable (Int32) -> Void,
         _ body: @escaping @Sendable () async -> Result
@@ -20,7 +20,7 @@ public enum SignalTrap {
         return (result, listener.end(number))
     }
 
-    /// The same for bodies that need no more than to be cancelled.
+    /// Runs `body` and cancels its task on the first signal.
     public static func run<Result: Sendable>(
         _ body: @escaping @Sendable () async -> Result
     ) async -> (result: Result, signal: Int32?) {
@@ -28,15 +28,15 @@ public enum SignalTrap {
     }
 }
 
-/// What listens. It is made once and never ends.
+/// The process-wide signal handler. It is created once and never released.
 private final class SignalListener: Sendable {
     private struct State {
         /// The running bodies, by number. There are several only when tests run in parallel.
         var bodies: [Int: @Sendable (Int32) -> Void] = [:]
         var begun = 0
-        /// The last one, until the next use begins.
+        /// The most recent signal, kept until the next `run` call begins.
         var signal: Int32?
-        /// It came when no body ran, and none has heard of it.
+        /// Whether the signal arrived while no body was running, and has not been delivered to one yet.
         var isUnheard = false
     }
     static let shared = SignalListener()
@@ -47,7 +47,7 @@ private final class SignalListener: Sendable {
     private let state = Mutex(State())
 
     private init() {
-        // One of its own, so that nobody's long work keeps a signal waiting.
+        // A dedicated queue, so that unrelated long-running work cannot delay a signal.
         let queue = DispatchQueue(label: "signals")
         let registered = DispatchSemaphore(value: 0)
         let numbers = [SIGINT, SIGTERM]
@@ -56,12 +56,12 @@ private final class SignalListener: Sendable {
             let source = DispatchSource.makeSignalSource(signal: number, queue: queue)
             source.setRegistrationHandler { registered.signal() }
             source.setEventHandler { [self] in
-                // Naming the source here keeps it alive for as long as the process lives.
+                // Capturing the source here keeps it alive for the lifetime of the process.
                 if !source.isCancelled { arrived(number) }
             }
             source.resume()
         }
-        // Until then a signal would be ignored instead of heard.
+        // Wait for the sources to be registered, because signals are ignored until then.
         for _ in numbers { _ = registered.wait(timeout: .now() + .seconds(Self.registrationSecondsMax)) }
     }
 
@@ -80,16 +80,16 @@ private final class SignalListener: Sendable {
         }
     }
 
-    /// - Returns: the task of the body, and its number here.
+    /// - Returns: The body's task, and the number to pass to `end`.
     func begin<Result: Sendable>(
         onSignal: @escaping @Sendable (Int32) -> Void, _ body: @escaping @Sendable () async -> Result
     ) -> (Task<Result, Never>, Int) {
         let (task, number, signal) = state.withLock { state -> (Task<Result, Never>, Int, Int32?) in
-            // That one was heard by an earlier use.
+            // Clear a signal that was already delivered to an earlier body.
             if state.bodies.isEmpty, !state.isUnheard { state.signal = nil }
             state.isUnheard = false
             state.begun += 1
-            // Begun under the lock: a signal that the body brings about finds it in the list.
+            // Start the task under the lock, so that it is registered before any signal that it causes is handled.
             let task = Task { await body() }
             state.bodies[state.begun] = { signal in
                 onSignal(signal)
@@ -104,7 +104,7 @@ private final class SignalListener: Sendable {
         return (task, number)
     }
 
-    /// - Returns: the signal that the body heard, if any.
+    /// - Returns: The signal that the body received, if any.
     func end(_ number: Int) -> Int32? {
         state.withLock { state in
             state.bodies[number] = nil

@@ -13,8 +13,8 @@ struct SpawnRequest {
     var environment: [String: String] = [:]
     var hasOwnSession = false
 
-    /// - Parameter prepare: adds what is to happen to the child's descriptors.
-    /// - Returns: the child's process id, which is its group's id too.
+    /// - Parameter prepare: Adds the file actions that set up the child's descriptors.
+    /// - Returns: The child's process ID, which is also its process group ID.
     func start(
         prepare: (inout posix_spawn_file_actions_t) -> Void
     ) throws(ToolError) -> pid_t {
@@ -51,11 +51,11 @@ struct SpawnRequest {
         return processID
     }
 
-    /// What a child would get of our open files, and some more for those that other threads open meanwhile. A socket
-    /// that a child has too stays open when we close it, and its peer waits for ever.
+    /// Returns the descriptors to close in the child: all open ones, plus a margin for those that other threads open
+    /// meanwhile. An inherited socket would stay open after this process closes it, and its peer would wait forever.
     private static func inheritable() -> ClosedRange<Int32> {
         let spare: Int32 = 64
-        // Where there is no such directory, the usual limit of open files does.
+        // Without `/dev/fd`, cover the default limit of 1,024 open files.
         let names = (try? FileManager.default.contentsOfDirectory(atPath: "/dev/fd")) ?? ["960"]
         return 3...(names.compactMap { Int32($0) }.max() ?? 3) + spare
     }

@@ -1,14 +1,14 @@
 import Foundation
 
-/// Small facts the operating system knows: error texts, this program's path, whether a descriptor is a terminal.
+/// Small queries to the operating system: error messages, this program's path, the host name and terminal detection.
 public enum SystemText {
-    /// What an errno value means.
+    /// Returns the lower-case message for an `errno` value.
     public static func error(_ code: CInt) -> String {
         guard let text = strerror(code) else { return "error \(code)" }
         return String(cString: text).lowercased()
     }
 
-    /// This process's own executable, so that children are the same build.
+    /// Returns the path of this process's executable, so that child processes can run the same build.
     public static func ownExecutable() -> String {
         var buffer = [CChar](repeating: 0, count: 4096)
         let length = readlink("/proc/self/exe", &buffer, buffer.count)

@@ -1,7 +1,7 @@
-/// The client certificates that a server lets in, each by the SHA-256 of its bytes.
+/// The client certificates that a server accepts, identified by their SHA-256 fingerprints.
 ///
-/// The file has the format of v0.6.3. Only the fingerprint counts: a listed certificate is accepted even if it has
-/// expired, and whoever signed it.
+/// The file has the format of v0.6.3. Only the fingerprint is checked: a listed certificate is accepted even if it has
+/// expired, and regardless of its issuer.
 public struct CertificateAllowlist: Sendable {
     private static let digestBytes = 32
 
@@ -9,7 +9,8 @@ public struct CertificateAllowlist: Sendable {
 
     public var count: Int { fingerprints.count }
 
-    /// - Throws: `TLSError.unusable` when the file cannot be read, has a line that means nothing, or lists nobody.
+    /// Reads the allowlist from a file.
+    /// - Throws: `TLSError.unusable` if the file is unreadable, has an invalid line, or lists no fingerprints.
     public init(file: String) throws(TLSError) {
         let bytes: [UInt8]
         do throws(TextFile.Problem) { bytes = try TextFile.read(file) } catch {
@@ -24,12 +25,12 @@ public struct CertificateAllowlist: Sendable {
         }
     }
 
-    /// One fingerprint a line: 64 hex digits, with colons anywhere, after an optional `sha256:`, before an optional
-    /// comment that begins with `#`.
+    /// Parses one fingerprint per line: an optional `sha256:` prefix, 64 hex digits with colons allowed anywhere, and
+    /// an optional comment that starts with `#`.
     public init(parsing text: String) throws(TLSError) {
         var fingerprints: Set<[UInt8]> = []
         var number = 0
-        // Scalars, because a carriage return and the line feed behind it are a single Character.
+        // Split on Unicode scalars, because CRLF is a single `Character`.
         for line in text.unicodeScalars.split(separator: "\n", omittingEmptySubsequences: false) {
             number += 1
             if let fingerprint = try Self.fingerprint(Self.trimmed(line.prefix { $0 != "#" }), line: number) {
@@ -51,7 +52,7 @@ public struct CertificateAllowlist: Sendable {
         return line
     }
 
-    /// - Returns: nil for a line that says nothing.
+    /// - Returns: Nil for an empty line.
     private static func fingerprint(_ text: Line, line: Int) throws(TLSError) -> [UInt8]? {
         guard !text.isEmpty else { return nil }
         let prefix = "sha256:".unicodeScalars
@@ -80,7 +81,7 @@ public struct CertificateAllowlist: Sendable {
         }
     }
 
-    /// A character that cannot be seen is named by its number.
+    /// Quotes a character for an error message, escaping it if it is not printable.
     private static func quoted(_ scalar: Unicode.Scalar) -> String {
         "'\(scalar.escaped(asASCII: false))'"
     }

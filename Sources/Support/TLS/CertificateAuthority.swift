@@ -1,18 +1,20 @@
 import COpenSSL
 import Foundation
 
-/// Makes keys on the curve P-256 and signs their certificates, as PEM text. It writes no files.
+/// A certificate authority (CA) that generates P-256 keys and issues certificates as PEM text. It writes no files.
 public final class CertificateAuthority {
+    /// The kind of party that a certificate is issued to.
     public enum Holder: Hashable, Sendable {
-        /// `hosts` are the names and addresses by which clients reach the node.
+        /// A node. `numbers` are its node IDs, and `hosts` are the names and addresses at which clients reach it.
         case node(numbers: [UInt64], hosts: [String])
         case client
     }
+    /// A certificate and its private key, both as PEM text.
     public struct Issued: Sendable {
         public var certificate: [UInt8]
         public var key: [UInt8]
     }
-    /// Seconds since 1970.
+    /// A validity period, in seconds since 1970.
     public typealias Validity = ClosedRange<Int64>
     private typealias Extension = (id: Int32, value: String)
 
@@ -20,7 +22,7 @@ public final class CertificateAuthority {
     private let certificate: PEMFile.Certificate
     private let key: OpaquePointer
 
-    /// A new authority. Its name is unique, so that a file can hold an old and a new one.
+    /// Creates a new CA. Its name is unique, so that one file can hold both an old and a new CA certificate.
     public init(valid: Validity) throws(TLSError) {
         certificate = try Self.blank(named: Self.namePrefix + String(UInt64.random(in: .min ... .max), radix: 16))
         key = try Self.newKey()
@@ -32,11 +34,12 @@ public final class CertificateAuthority {
         try sign(certificate, adding: extensions, valid: valid)
     }
 
+    /// Loads an existing CA from PEM files, and checks that the key matches the certificate.
     public init(certificateFile: String, keyFile: String) throws(TLSError) {
-        certificate = try PEMFile.certificates(certificateFile, what: "TLS authority")[0]
-        key = try PEMFile.privateKey(keyFile, what: "the authority's key")
+        certificate = try PEMFile.certificates(certificateFile, what: "TLS CA cert")[0]
+        key = try PEMFile.privateKey(keyFile, what: "the CA key")
         guard X509_check_private_key(certificate.pointer, key) == 1 else {
-            throw .unusable("key \(keyFile) does not go with authority \(certificateFile): \(OpenSSLErrors.take())")
+            throw .unusable("key \(keyFile) does not match CA certificate \(certificateFile): \(OpenSSLErrors.take())")
         }
     }
 
@@ -44,13 +47,14 @@ public final class CertificateAuthority {
 
     public var facts: CertificateFacts { CertificateFacts(certificate.pointer) }
 
+    /// Returns the CA's own certificate and private key.
     public func own() throws(TLSError) -> Issued { try Self.text(certificate, key) }
 
-    /// This authority's certificate, followed by the other authorities of `file` if that exists.
+    /// Returns this CA's certificate, followed by the other CA certificates in `file` if that file exists.
     public func bundle(keeping file: String) throws(TLSError) -> [UInt8] {
         var bytes = try own().certificate
         guard access(file, F_OK) == 0 else { return bytes }
-        let listed = try PEMFile.certificates(file, what: "TLS authority")
+        let listed = try PEMFile.certificates(file, what: "TLS CA cert")
         defer { withExtendedLifetime(listed) { ERR_clear_error() } }
         for other in listed where X509_check_private_key(other.pointer, key) != 1 {
             bytes += try Self.text(other, key).certificate
@@ -58,14 +62,16 @@ public final class CertificateAuthority {
         return bytes
     }
 
-    /// Gives the authority new dates. Name and key stay, so whoever has the earlier file accepts the same certificates.
-    /// - Returns: false for an authority that was not made here, which is left as it is.
+    /// Re-signs the CA certificate with a new validity period. Name and key are unchanged, so holders of the previous
+    /// CA file still accept the same certificates.
+    /// - Returns: False if Mneme did not create this CA, in which case it is left unchanged.
     public func extend(valid: Validity) throws(TLSError) -> Bool {
         guard facts.commonName?.hasPrefix(Self.namePrefix) == true else { return false }
         try sign(certificate, adding: [], valid: valid)
         return true
     }
 
+    /// Generates a key and issues a certificate for it, with `name` as the common name.
     public func issue(_ name: String, to holder: Holder, valid: Validity) throws(TLSError) -> Issued {
         var extensions: [Extension] = [(NID_ext_key_usage, holder == .client ? "clientAuth" : "serverAuth,clientAuth")]
         if case .node(let numbers, let hosts) = holder {
@@ -79,13 +85,13 @@ public final class CertificateAuthority {
         return try complete(Self.blank(named: name), adding: extensions, valid: valid)
     }
 
-    /// A certificate with the names and purposes of the one in `file`, for a new key.
+    /// Issues a certificate for a new key, with the same names and key usages as the certificate in `file`.
     public func renew(_ file: String, valid: Validity) throws(TLSError) -> Issued {
         let old = try PEMFile.certificates(file, what: "TLS cert")[0]
         defer { withExtendedLifetime(old) { ERR_clear_error() } }
-        // Otherwise whoever can put a file there gets any name signed.
+        // Without this check, anyone who can write that file could get any name signed.
         guard X509_verify(old.pointer, key) == 1, let name = CertificateFacts(old.pointer).commonName else {
-            throw .unusable("TLS cert \(file) was not made by this authority; renew it where it was made")
+            throw .unusable("TLS cert \(file) was not issued by this CA; renew it with the CA that issued it")
         }
         let fresh = try Self.blank(named: name)
         for id in [NID_ext_key_usage, NID_subject_alt_name] {
@@ -101,7 +107,7 @@ public final class CertificateAuthority {
         let key = try Self.newKey()
         defer { EVP_PKEY_free(key) }
         try Self.check(X509_set_pubkey(fresh.pointer, key))
-        // Clients that check strictly want both identifiers.
+        // Strict clients require both the subject and the authority key identifier.
         let common: [Extension] = [
             (NID_basic_constraints, "critical,CA:FALSE"), (NID_key_usage, "critical,digitalSignature"),
             (NID_subject_key_identifier, "hash"), (NID_authority_key_identifier, "keyid"),
@@ -127,9 +133,10 @@ public final class CertificateAuthority {
         try Self.check(X509_sign(subject, key, EVP_sha256()))
     }
 
-    /// The result goes into a list that OpenSSL parses, so a host must not bring separators of its own.
+    /// Formats a host as a subject alternative name. OpenSSL parses these from a list, so the host must not contain
+    /// separators.
     private static func alternativeName(_ host: String) throws(TLSError) -> String {
-        let problem = TLSError.unusable("'\(host)' is no host name or IP address; give it without scheme and port")
+        let problem = TLSError.unusable("'\(host)' is not a host name or IP address; give it without scheme and port")
         let parsed: PeerName
         do { parsed = try PeerName(host) } catch { throw problem }
         guard case .name(let name) = parsed else { return "IP:" + host.filter { $0 != "[" && $0 != "]" } }
@@ -145,7 +152,7 @@ public final class CertificateAuthority {
         return certificate
     }
 
-    /// The caller frees it.
+    /// Generates a P-256 key, which the caller must free.
     private static func newKey() throws(TLSError) -> OpaquePointer {
         let maker = EVP_PKEY_CTX_new_from_name(nil, "EC", nil)
         defer { EVP_PKEY_CTX_free(maker) }

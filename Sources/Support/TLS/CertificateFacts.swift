@@ -1,18 +1,18 @@
 import COpenSSL
 import Foundation
 
-/// What a certificate says about its holder. Reading it proves nothing: whether to believe it is decided elsewhere.
+/// The fields of a certificate that Mneme uses. Reading them does not verify the certificate.
 public struct CertificateFacts: Hashable, Sendable {
     static let nodePrefix = "urn:mneme:node:"
 
     /// The SHA-256 of the DER bytes.
     public var fingerprint: [UInt8]
-    /// It is nil unless the subject has exactly one, without control characters.
+    /// The subject's common name. Nil unless the subject has exactly one, free of control characters.
     public var commonName: String?
-    /// The first and the last second of its validity, since 1970.
+    /// The first and the last second of the validity period, in seconds since 1970.
     public var notBefore: Int64
     public var notAfter: Int64
-    /// The URIs among its alternative names.
+    /// The URIs among the subject alternative names.
     var uris: [String] = []
 
     /// Reads the first certificate of a PEM file.
@@ -28,9 +28,9 @@ public struct CertificateFacts: Hashable, Sendable {
         notBefore = Self.seconds(X509_get0_notBefore(certificate))
         notAfter = Self.seconds(X509_get0_notAfter(certificate))
         let subject = X509_get_subject_name(certificate)
-        let place = X509_NAME_get_index_by_NID(subject, NID_commonName, -1)
-        if place >= 0, X509_NAME_get_index_by_NID(subject, NID_commonName, place) < 0 {
-            commonName = Self.text(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, place)))
+        let index = X509_NAME_get_index_by_NID(subject, NID_commonName, -1)
+        if index >= 0, X509_NAME_get_index_by_NID(subject, NID_commonName, index) < 0 {
+            commonName = Self.text(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index)))
         }
         guard let names = OpaquePointer(X509_get_ext_d2i(certificate, NID_subject_alt_name, nil, nil)) else { return }
         defer { GENERAL_NAMES_free(names) }
@@ -40,9 +40,10 @@ public struct CertificateFacts: Hashable, Sendable {
         }
     }
 
-    /// The nodes that its holder may be. `urn:mneme:node:2` is node 2 of every cluster that trusts the authority, and
-    /// `urn:mneme:node:2:prod` that of one cluster only, which matters when an authority serves several.
-    /// - Parameter cluster: nil asks for the nodes of any cluster.
+    /// Returns the node IDs that the certificate is valid for. `urn:mneme:node:2` is node 2 of every cluster that
+    /// trusts the CA. `urn:mneme:node:2:prod` is node 2 of the cluster `prod` only, which matters when one CA serves
+    /// several clusters.
+    /// - Parameter cluster: The cluster name, or nil to match any cluster.
     public func nodes(in cluster: String?) -> [UInt64] {
         uris.compactMap { uri -> UInt64? in
             guard uri.hasPrefix(Self.nodePrefix) else { return nil }
@@ -53,20 +54,22 @@ public struct CertificateFacts: Hashable, Sendable {
         }
     }
 
-    /// Why its holder is not this node, as the end of a sentence about the certificate; nil when it is.
+    /// Explains why the certificate is not valid for this node, as a phrase to follow its name. Nil if it is valid.
     public func mismatch(node: UInt64, cluster: String) -> String? {
         guard !nodes(in: cluster).contains(node) else { return nil }
         let named = uris.filter { $0.hasPrefix(Self.nodePrefix) }.prefix(4).joined(separator: ", ")
         return "is not for node \(node) of cluster '\(cluster)': it names \(named.isEmpty ? "no node" : named)"
     }
 
-    /// Why it is not valid now, as the end of a sentence about the certificate; nil when it is.
+    /// Explains why the certificate is expired or not yet valid, as a phrase to follow its name. Nil if it is valid
+    /// now.
     public var lapse: String? {
         let now = Int64(time(nil))
         if now < notBefore { return "is not valid before \(Self.date(notBefore)); is this machine's clock right?" }
         return now > notAfter ? "expired at \(Self.date(notAfter))" : nil
     }
 
+    /// Formats a Unix time as ISO 8601.
     public static func date(_ seconds: Int64) -> String { Date(timeIntervalSince1970: Double(seconds)).ISO8601Format() }
 
     private static func seconds(_ moment: UnsafePointer<ASN1_TIME>?) -> Int64 {
@@ -74,7 +77,8 @@ public struct CertificateFacts: Hashable, Sendable {
         return ASN1_TIME_to_tm(moment, &parts) == 1 ? Int64(timegm(&parts)) : 0
     }
 
-    /// A name with a zero byte or a line break in it could pass for another, in a comparison or in the log.
+    /// Decodes a name, rejecting control characters: a NUL or a newline could spoof another name in a comparison or the
+    /// log.
     private static func text(_ string: UnsafePointer<ASN1_STRING>?) -> String? {
         var start: UnsafeMutablePointer<UInt8>?
         let count = ASN1_STRING_to_UTF8(&start, string)

@@ -1,16 +1,17 @@
 import COpenSSL
 import NIOCore
 
-/// The encrypted bytes on their way between a channel and OpenSSL.
+/// The encrypted bytes in transit between a NIO channel and OpenSSL.
 ///
-/// OpenSSL reads from the channel's own buffer and writes into the one that the channel will send. Its memory streams
-/// would copy every byte once more and have to be asked what they hold.
+/// OpenSSL reads directly from the channel's buffer and writes into the buffer that the channel will send. OpenSSL's
+/// memory BIOs would add a copy of every byte, and would have to be polled for pending data.
 struct CipherBuffers {
-    /// nil instead of empty, so that the channel can use its buffer again.
+    /// Nil instead of empty, so that the channel can reuse its buffer.
     var received: ByteBuffer?
     var unsent: ByteBuffer?
 
-    /// A stream (BIO) whose data the caller sets to a `CipherBuffers` that outlives it; nil when memory is short.
+    /// Creates a BIO, or returns nil if memory runs out. The caller must set its data to a `CipherBuffers` that
+    /// outlives it.
     static func makeStream() -> OpaquePointer? {
         guard let method, let stream = BIO_new(method) else { return nil }
         BIO_set_init(stream, 1)
@@ -21,12 +22,12 @@ struct CipherBuffers {
         if buffer == nil { buffer = bytes } else { buffer?.writeImmutableBuffer(bytes) }
     }
 
-    /// Made once and never changed or freed, so that every thread may use it.
+    /// Created once and never modified or freed, so any thread may use it.
     nonisolated(unsafe) private static let method: OpaquePointer? = {
         guard let method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "mneme") else { return nil }
         BIO_meth_set_read(method) { CipherBuffers.read($0, into: $1, count: Int($2)) }
         BIO_meth_set_write(method) { CipherBuffers.write($0, from: $1, count: Int($2)) }
-        // Nothing is held back, so a flush has always succeeded. Zero says of any other control that it is not known.
+        // The BIO does not buffer, so a flush always succeeds. Zero marks any other control command as unsupported.
         BIO_meth_set_ctrl(method) { _, command, _, _ in command == BIO_CTRL_FLUSH ? 1 : 0 }
         return method
     }()
@@ -38,7 +39,7 @@ struct CipherBuffers {
             return 0
         }
         guard var bytes = buffers.pointee.received.take() else {
-            // Zero would mean that the peer has hung up.
+            // Ask for a retry. Returning zero would signal the end of the stream.
             BIO_set_flags(stream, BIO_FLAGS_READ | BIO_FLAGS_SHOULD_RETRY)
             return -1
         }

@@ -3,14 +3,15 @@ import MnemeTLSInterface
 import NIOCore
 import Synchronization
 
-/// TLS for the connections of clients, behind the protocols of `Securing`.
+/// Provides TLS for client connections, implementing the protocols of `MnemeTLSInterface`.
 ///
 /// `LinkedSecurity` finds this class by its name. It is public so that the optimiser keeps it.
 public final class ClientContexts: ClientSecuritySource {
     private static let contexts = Mutex<[String?: (stamps: FileStamps, context: TLSContext)]>([:])
 
-    /// Making a context takes far longer than a handshake, so it is kept until its files change. A client that runs for
-    /// months thus takes up a renewed certificate with its next connection.
+    /// Returns the TLS context for a certificate directory. Creating a context takes far longer than a handshake, so it
+    /// is cached until its files change. A long-running client thus picks up a renewed certificate on its next
+    /// connection.
     package static func security(directory: String?) throws -> any ClientSecurity {
         let files = directory.map(CertificateFiles.init)
         let stamps = FileStamps(files?.all ?? [])

@@ -1,18 +1,18 @@
 import COpenSSL
 
-/// What OpenSSL says about a failure, turned into errors of ours.
+/// Converts OpenSSL's errors into `TLSError` values and messages.
 ///
-/// OpenSSL keeps its errors in a queue of the thread, which all connections of an event loop share. Whoever calls it
-/// therefore empties the queue first and reads it right after; what is left there would end somebody else's connection.
+/// OpenSSL keeps its errors in a per-thread queue, which all connections on an event loop share. Callers must clear the
+/// queue before an OpenSSL call and read it right after, because a leftover error would fail another connection.
 enum OpenSSLErrors {
-    /// The oldest error in OpenSSL's own words: it is the cause of those behind it. Empties the queue.
+    /// Returns OpenSSL's message for the oldest queued error, which is the root cause, and clears the queue.
     static func take() -> String {
         defer { ERR_clear_error() }
         return words(ERR_peek_error())
     }
 
-    /// Why a call on a connection failed. Empties the queue.
-    /// - Parameter session: knows what its peer showed.
+    /// Returns the reason that a call on a connection failed, and clears the queue.
+    /// - Parameter session: The connection's session, which knows the certificate that the peer presented.
     static func take(_ session: TLSSession) -> TLSError {
         defer { ERR_clear_error() }
         let code = ERR_peek_error()
@@ -29,26 +29,26 @@ enum OpenSSLErrors {
         return session.hasHeardTLS ? .failed(words(code)) : .notTLS
     }
 
-    /// What `TLSError.refused` says when the peer did not let this side in.
+    /// The texts of `TLSError.refused` that mean that the peer rejected this side's certificate.
     static let certificateAlerts: [String] = [
         SSL_AD_BAD_CERTIFICATE, SSL_AD_UNSUPPORTED_CERTIFICATE, SSL_AD_CERTIFICATE_EXPIRED, SSL_AD_UNKNOWN_CA,
         SSL_AD_CERTIFICATE_REQUIRED,
     ].compactMap { alert($0 + SSL_AD_REASON_OFFSET) }
 
-    /// OpenSSL numbers an alert that came from the peer as a reason of its own.
+    /// Describes an alert received from the peer, which OpenSSL reports as a reason code at a fixed offset.
     private static func alert(_ reason: Int32) -> String? {
         let number = reason - SSL_AD_REASON_OFFSET
         guard (0...255).contains(number) else { return nil }
         switch number {
-        case SSL_AD_HANDSHAKE_FAILURE: return "no common way to speak TLS, or no certificate that it wants"
+        case SSL_AD_HANDSHAKE_FAILURE: return "no TLS parameters in common, or a required certificate is missing"
         case SSL_AD_BAD_CERTIFICATE, SSL_AD_CERTIFICATE_UNKNOWN:
-            return "it does not accept the certificate it was shown"
-        case SSL_AD_CERTIFICATE_EXPIRED: return "it says that the certificate it was shown has expired"
-        case SSL_AD_UNKNOWN_CA: return "it does not know the authority of the certificate it was shown"
+            return "it rejected the presented certificate"
+        case SSL_AD_CERTIFICATE_EXPIRED: return "it reports that the presented certificate has expired"
+        case SSL_AD_UNKNOWN_CA: return "it does not trust the CA of the presented certificate"
         case SSL_AD_ACCESS_DENIED: return "access denied"
-        case SSL_AD_PROTOCOL_VERSION: return "it speaks no version of TLS that is spoken here"
-        case SSL_AD_UNRECOGNIZED_NAME: return "it does not answer to that name"
-        case SSL_AD_CERTIFICATE_REQUIRED: return "it wants to see a certificate"
+        case SSL_AD_PROTOCOL_VERSION: return "it supports none of this side's TLS versions"
+        case SSL_AD_UNRECOGNIZED_NAME: return "it does not recognise the requested server name"
+        case SSL_AD_CERTIFICATE_REQUIRED: return "it requires a client certificate"
         default: return "alert \(number) (\(String(cString: SSL_alert_desc_string_long(number))))"
         }
     }

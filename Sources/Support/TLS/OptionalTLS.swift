@@ -1,15 +1,15 @@
 import NIOCore
 
-/// Lets one port take connections with and without TLS, while a cluster changes over.
+/// Lets one port accept both TLS and plaintext connections while a cluster migrates to TLS.
 ///
-/// A handshake of TLS begins with the bytes 22 and 3. No HTTP method does, and as the length of a node's hello they
-/// would mean 790 bytes, more than any has.
+/// A TLS handshake starts with the bytes 22 and 3. No HTTP method starts that way. Read as the length of a node's hello
+/// message they would mean 790 bytes, which is longer than any hello.
 public final class OptionalTLS: ChannelInboundHandler {
     public typealias InboundIn = ByteBuffer
     public typealias InboundOut = ByteBuffer
 
     private let tls: TLSContext
-    /// It is nil once the connection has shown what it is.
+    /// The first bytes received. Nil once the connection's protocol has been detected.
     private var beginning: ByteBuffer? = ByteBuffer()
 
     public init(server tls: TLSContext) { self.tls = tls }

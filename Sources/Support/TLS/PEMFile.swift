@@ -1,8 +1,8 @@
 import COpenSSL
 
-/// Certificates and keys in PEM files.
+/// Reads certificates and keys from PEM files.
 ///
-/// Reading a key must never prompt for a passphrase, which OpenSSL does unless it is told not to.
+/// Reading a key must never prompt for a passphrase, which OpenSSL does by default.
 enum PEMFile {
     /// A certificate that is freed with its last reference.
     final class Certificate {
@@ -17,30 +17,30 @@ enum PEMFile {
         }
     }
 
-    /// All certificates of the file, in its order; at least one.
+    /// Returns all certificates in the file, in order. Throws if there are none.
     static func certificates(_ path: String, what: String) throws(TLSError) -> [Certificate] {
         var certificates: [Certificate] = []
         let problem = try withText(path, what) { text in
             while let found = PEM_read_bio_X509(text, nil, mneme_tls_no_passphrase, nil) {
                 certificates.append(Certificate(found))
             }
-            // Behind the last one it finds no further beginning: that is how the file ends well.
+            // After the last certificate, OpenSSL reports "no start line". That is the normal end of the file.
             return ERR_GET_REASON(UInt(ERR_peek_last_error())) == PEM_R_NO_START_LINE ? nil : OpenSSLErrors.take()
         }
         if let problem { throw .unusable("\(what) \(path) is damaged: \(problem)") }
-        guard !certificates.isEmpty else { throw .unusable("\(what) \(path) holds no certificate in PEM form") }
+        guard !certificates.isEmpty else { throw .unusable("\(what) \(path) contains no PEM certificate") }
         return certificates
     }
 
-    /// PKCS#8, or the older forms of RSA and elliptic keys. The caller frees it.
+    /// Reads a private key in PKCS#8 or the traditional RSA or EC format. The caller must free it.
     static func privateKey(_ path: String, what: String) throws(TLSError) -> OpaquePointer {
         let key = try withText(path, what) { PEM_read_bio_PrivateKey($0, nil, mneme_tls_no_passphrase, nil) }
         if let key { return key }
-        // Both forms of an encrypted key say so in plain words.
+        // Both PEM formats for an encrypted key contain this word.
         guard try !text(path, what).contains("ENCRYPTED") else {
             throw .unusable("\(what) \(path) is encrypted: store it without a passphrase")
         }
-        throw .unusable("\(what) \(path) holds no private key in PEM form")
+        throw .unusable("\(what) \(path) contains no PEM private key")
     }
 
     private static func text(_ path: String, _ what: String) throws(TLSError) -> String {
@@ -64,7 +64,7 @@ enum PEMFile {
             defer { BIO_free(text) }
             return body(text)
         }
-        guard let result else { throw .failed("no memory for \(path)") }
+        guard let result else { throw .failed("out of memory while reading \(path)") }
         return result
     }
 }

@@ -1,17 +1,17 @@
 import COpenSSL
 import NIOCore
 
-/// Whom a client wants to speak to, as OpenSSL has to check it: a name or an address, never both.
+/// The server identity that a client verifies: either a DNS name or an IP address.
 ///
-/// A certificate lists names and addresses apart. An address is compared with the addresses only, and is not sent along
-/// as the name of the wanted server, which must be a name.
+/// A certificate lists names and addresses separately. An address is compared only with the certificate's addresses,
+/// and is not sent as the server name (SNI), which must be a DNS name.
 enum PeerName {
     case name(String)
     case address([UInt8])
 
     private static let nameBytesMax = 253
 
-    /// - Parameter host: as in a URL, so an IPv6 address may stand in brackets, and a name may end with a dot.
+    /// - Parameter host: The host as in a URL: an IPv6 address may be in brackets, and a name may end with a dot.
     init(_ host: String) throws(TLSError) {
         let isBracketed = host.hasPrefix("[") && host.hasSuffix("]")
         let literal = isBracketed ? String(host.dropFirst().dropLast()) : host
@@ -20,15 +20,15 @@ enum PeerName {
             return
         }
         let name = host.hasSuffix(".") ? String(host.dropLast()) : host
-        // OpenSSL takes an empty name for "do not check", and reads no further than a zero byte.
+        // OpenSSL treats an empty name as "do not check", and stops reading at a NUL byte.
         guard !isBracketed, (1...Self.nameBytesMax).contains(name.utf8.count), !name.hasPrefix("."),
             name.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f })
-        else { throw .failed("'\(host)' is no host name") }
+        else { throw .failed("'\(host)' is not a valid host name") }
         self = .name(name)
     }
 
     private static func address(_ text: String) -> [UInt8]? {
-        // What is no address is a name.
+        // Text that does not parse as an IP address is treated as a name.
         switch try? SocketAddress(ipAddress: text, port: 0) {
         case .v4(let address): withUnsafeBytes(of: address.address.sin_addr) { Array($0) }
         case .v6(let address): withUnsafeBytes(of: address.address.sin6_addr) { Array($0) }
@@ -42,7 +42,7 @@ enum PeerName {
         switch self {
         case .address(let bytes): isSet = X509_VERIFY_PARAM_set1_ip(parameters, bytes, bytes.count) == 1
         case .name(let name):
-            // The subject is no place for names any more, and a star stands for a whole label.
+            // Ignore the subject's common name, which is deprecated for host names. A wildcard must be a whole label.
             X509_VERIFY_PARAM_set_hostflags(
                 parameters,
                 UInt32(X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS))

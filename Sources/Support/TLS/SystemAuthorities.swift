@@ -1,7 +1,4 @@
-// Where this system keeps the certificates of the authorities that it trusts, and whether there are any.
-//
-// Slim images have none. A node can run without them, so they are looked for only to explain why a server's
-// certificate was rejected. Trust itself is decided by OpenSSL, which reads the same places.
+// Locates the system trust store, to explain certificate errors.
 
 import COpenSSL
 
@@ -13,26 +10,30 @@ import Musl
 import Darwin
 #endif
 
+/// The locations of the system's trusted CA certificates.
+///
+/// Slim container images have none. A node can run without them, so they are inspected only to explain why a server's
+/// certificate was rejected. OpenSSL itself decides trust, from the same locations.
 struct SystemAuthorities {
     var file: String
-    /// Certificates in files of their own.
+    /// Directories with one certificate per file.
     var directories: [String]
 
     /// OpenSSL's default locations, or those that its environment variables name instead.
     static var places: SystemAuthorities {
-        func place(_ variable: UnsafePointer<CChar>?, _ usual: UnsafePointer<CChar>?) -> String {
+        func location(_ variable: UnsafePointer<CChar>?, _ fallback: UnsafePointer<CChar>?) -> String {
             if let variable, let value = getenv(variable) { return String(cString: value) }
-            return usual.map { String(cString: $0) } ?? ""
+            return fallback.map { String(cString: $0) } ?? ""
         }
-        let directories = place(X509_get_default_cert_dir_env(), X509_get_default_cert_dir())
+        let directories = location(X509_get_default_cert_dir_env(), X509_get_default_cert_dir())
         return SystemAuthorities(
-            file: place(X509_get_default_cert_file_env(), X509_get_default_cert_file()),
+            file: location(X509_get_default_cert_file_env(), X509_get_default_cert_file()),
             directories: directories.split(separator: ":").map(String.init))
     }
 
     var areMissing: Bool {
-        var facts = stat()
-        let hasFile = stat(file, &facts) == 0 && facts.st_size > 0
+        var status = stat()
+        let hasFile = stat(file, &status) == 0 && status.st_size > 0
         return !hasFile && directories.allSatisfy(Self.isEmpty)
     }
 
@@ -40,7 +41,7 @@ struct SystemAuthorities {
         guard let directory = opendir(path) else { return true }
         defer { closedir(directory) }
         while let entry = readdir(directory) {
-            // Names that begin with a dot are the directory itself, the one above, and what is hidden.
+            // Skip `.`, `..` and hidden files.
             if entry.pointee.d_name.0 != CChar(UInt8(ascii: ".")) { return false }
         }
         return true

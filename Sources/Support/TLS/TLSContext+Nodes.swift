@@ -1,11 +1,12 @@
 import COpenSSL
 
-/// The context between nodes, and the check of a chain outside a handshake.
+/// The TLS context for connections between nodes, and certificate chain verification outside a handshake.
 extension TLSContext {
-    /// For both ends of a connection between nodes. Only the authorities of `files` count, not those of the system.
+    /// Creates the context for both ends of a connection between nodes. It trusts only the CAs in `files`, not the
+    /// system's.
     ///
-    /// The node's own certificate is judged here as its peers will judge it, so that a mistake is reported on the machine
-    /// that has the file.
+    /// The node's own certificate is verified here as its peers will verify it, so that a mistake is reported on the
+    /// machine that has the file.
     public static func node(_ files: CertificateFiles, number: UInt64, cluster: String) throws(TLSError) -> TLSContext {
         let context = try TLSContext(TLS_method(), namesAuthority: true, isBetweenNodes: true)
         guard mneme_tls_forbid_resumption(context.pointer) == 1,
@@ -19,22 +20,26 @@ extension TLSContext {
         if let lapse = own?.lapse { throw .unusable("\(name) \(lapse)") }
         if let mismatch = own?.mismatch(node: number, cluster: cluster) {
             throw .unusable(
-                "\(name) \(mismatch). It needs the alternative name URI:\(CertificateFacts.nodePrefix)\(number); "
-                    + "`mneme certs create --nodes \(number)=HOST` makes one")
+                """
+                \(name) \(mismatch). It needs the subject alternative name \
+                URI:\(CertificateFacts.nodePrefix)\(number); `mneme certs create --nodes \(number)=HOST` creates such \
+                a certificate
+                """
+            )
         }
         for purpose in [X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT] {
             let code = context.verify(SSL_CTX_get0_certificate(context.pointer), context.ownChain, for: purpose).code
             guard code != X509_V_OK else { continue }
             let hint = code == X509_V_ERR_INVALID_PURPOSE ? "; a node needs both serverAuth and clientAuth" : ""
-            throw .unusable("\(name) is not accepted by the authority \(files.authority): \(words(code))\(hint)")
+            throw .unusable("\(name) cannot be verified with the CA \(files.authority): \(words(code))\(hint)")
         }
         return context
     }
 
-    /// What this side shows; nil for a client without a certificate.
+    /// The certificate that this side presents. Nil for a client without one.
     public var certificate: CertificateFacts? { SSL_CTX_get0_certificate(pointer).map { CertificateFacts($0) } }
 
-    /// The certificate that expires first, of this side's own and those that lead to its authority.
+    /// The certificate that expires first in the chain from this side's own certificate to its CA.
     public var firstToExpire: CertificateFacts? {
         guard let own = SSL_CTX_get0_certificate(pointer) else { return nil }
         return verify(own, ownChain, for: nil).chain.min { $0.notAfter < $1.notAfter } ?? certificate
@@ -46,8 +51,9 @@ extension TLSContext {
         return chain
     }
 
-    /// - Parameter purpose: nil asks only who signed, whatever the dates and the purpose.
-    /// - Returns: OpenSSL's verdict, and the chain as far as it could be followed.
+    /// Verifies a certificate against this context's trusted CAs.
+    /// - Parameter purpose: The required key usage. Nil checks only the signatures, ignoring dates and usage.
+    /// - Returns: OpenSSL's result code, and as much of the chain as could be built.
     func verify(
         _ certificate: OpaquePointer?, _ intermediates: OpaquePointer?, for purpose: Int32?
     ) -> (code: Int32, chain: [CertificateFacts]) {
@@ -61,7 +67,7 @@ extension TLSContext {
         X509_STORE_CTX_set_flags(check, UInt(X509_V_FLAG_PARTIAL_CHAIN))
         if let purpose {
             X509_STORE_CTX_set_purpose(check, purpose)
-            // A handshake does this by itself; a check outside one would take keys and digests of any strength.
+            // A handshake sets this automatically. Without it, keys and digests of any strength would be accepted.
             X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(check), SSL_CTX_get_security_level(pointer))
         } else {
             X509_STORE_CTX_set_flags(check, UInt(X509_V_FLAG_NO_CHECK_TIME))
@@ -73,15 +79,15 @@ extension TLSContext {
         return (code, chain.map { CertificateFacts($0) })
     }
 
-    /// Why a certificate did not pass, in words.
+    /// Describes an OpenSSL verification error code.
     static func words(_ code: Int32) -> String {
         switch code {
-        case X509_V_ERR_CERT_HAS_EXPIRED: "it or its authority has expired"
-        case X509_V_ERR_CERT_NOT_YET_VALID: "it or its authority is not valid yet"
-        case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT: "it is signed by itself"
+        case X509_V_ERR_CERT_HAS_EXPIRED: "it or its CA certificate has expired"
+        case X509_V_ERR_CERT_NOT_YET_VALID: "it or its CA certificate is not valid yet"
+        case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT: "it is self-signed"
         case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT,
             X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY, X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
-            "it is signed by another authority, or lacks an intermediate certificate"
+            "it is signed by a different CA, or an intermediate certificate is missing"
         default: String(cString: X509_verify_cert_error_string(Int(code)))
         }
     }

@@ -1,22 +1,22 @@
 import COpenSSL
 import Synchronization
 
-/// What all connections of one kind have in common: certificate and key, whom to trust, whom to let in.
+/// The TLS configuration that connections of one kind share: certificate and key, trusted CAs, and accepted clients.
 ///
-/// OpenSSL's context is created once, because that reads files, and is never changed, because connections share it. A
-/// client verifies both the chain and the name of a server unless the user explicitly turns that off.
+/// The OpenSSL context is created once, because that reads files, and is never modified, because connections share it.
+/// A client verifies both the server's chain and its name unless the user explicitly turns that off.
 public final class TLSContext: Sendable {
-    /// Set up by `init` alone. Afterwards connections are made from it on any thread, which OpenSSL allows as long as
-    /// nothing changes it; it counts its users atomically.
+    /// Configured only during creation. Afterwards any thread may create connections from it, which OpenSSL allows as
+    /// long as it is not modified; its reference count is atomic.
     nonisolated(unsafe) let pointer: OpaquePointer
     let allowlist: CertificateAllowlist?
-    /// Whether a person said whom to trust, so that a system without authorities may be meant.
+    /// Whether the user gave a CA file. If so, an empty system trust store may be intentional.
     let namesAuthority: Bool
     let isBetweenNodes: Bool
-    /// What `WatchedContext` has made of the same files since.
+    /// The newest context that `ReloadingContext` has built from the same file paths.
     let successor = Mutex<TLSContext?>(nil)
 
-    /// The context for a connection that begins now.
+    /// The most recently loaded context, which new connections must use.
     public var current: TLSContext { successor.withLock { $0 } ?? self }
 
     init(
@@ -33,21 +33,23 @@ public final class TLSContext: Sendable {
 
     deinit { SSL_CTX_free(pointer) }
 
+    /// Creates the context for a server that accepts client connections.
     /// - Parameters:
-    ///   - certificateFile: PEM, the server's own certificate first, then those that lead to its authority.
-    ///   - allowlist: who may enter, whoever signed their certificates.
-    ///   - authorityFile: vouches for the names of clients. Without an allowlist, any other certificate is refused.
-    ///   - requiresCertificate: with an authority, a client that shows none is refused too.
+    ///   - certificateFile: A PEM file with the server's certificate, followed by any intermediate certificates.
+    ///   - allowlist: The client certificates to accept, regardless of their issuer.
+    ///   - authorityFile: The CAs that verify client certificates. Without an allowlist, other certificates are
+    ///     refused.
+    ///   - requiresCertificate: With `authorityFile`, also refuses a client that presents no certificate.
     public static func server(
         certificateFile: String, keyFile: String, allowlist: CertificateAllowlist?, authorityFile: String? = nil,
         requiresCertificate: Bool = false
     ) throws(TLSError) -> TLSContext {
         let context = try TLSContext(TLS_server_method(), allowlist: allowlist, namesAuthority: authorityFile != nil)
-        // A resumed session would skip the allowlist, and tickets hit clients that only write and close.
+        // A resumed session would skip the allowlist, and session tickets break clients that only write and close.
         guard mneme_tls_forbid_resumption(context.pointer) == 1 else { throw .failed(OpenSSLErrors.take()) }
         try context.use(certificateFile: certificateFile, keyFile: keyFile)
         if let authorityFile { try context.trust(authorityFile) }
-        // A listed certificate may be of any authority.
+        // With an allowlist, do not advertise CAs, because a listed certificate may come from any CA.
         if let authorityFile, allowlist == nil { try context.announce(authorityFile) }
         if allowlist != nil || authorityFile != nil {
             context.askForCertificate(isRequired: allowlist != nil || requiresCertificate)
@@ -55,29 +57,29 @@ public final class TLSContext: Sendable {
         return context
     }
 
-    /// Trusts the authorities that the system trusts, and those of a file.
+    /// Creates a client context that trusts the system's CAs and those in `authorityFile`.
     /// - Parameters:
-    ///   - authorityFile: PEM; may also hold a certificate that a server signed by itself.
-    ///   - certificateFile: what to show to a server that asks; goes with `keyFile`.
-    ///   - verifiesServer: false speaks to whoever answers.
-    ///   - trustsSystem: false trusts the file alone.
+    ///   - authorityFile: A PEM file with CA certificates. It may also contain a server's self-signed certificate.
+    ///   - certificateFile: The client certificate to present on request. It requires `keyFile`.
+    ///   - verifiesServer: If false, any server certificate is accepted.
+    ///   - trustsSystem: If false, only `authorityFile` is trusted.
     public static func client(
         authorityFile: String?, certificateFile: String?, keyFile: String?, verifiesServer: Bool = true,
         trustsSystem: Bool = true
     ) throws(TLSError) -> TLSContext {
         let context = try TLSContext(TLS_client_method(), namesAuthority: authorityFile != nil)
         SSL_CTX_set_verify(context.pointer, verifiesServer ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nil)
-        // A system without authorities is no error: the file may name the only one that is wanted.
+        // An empty system trust store is not an error, because the file may contain the only CA that is needed.
         if trustsSystem { SSL_CTX_set_default_verify_paths(context.pointer) }
         ERR_clear_error()
-        // An authority that a person names is trusted, whoever signed it: curl and rustls take an intermediate one too.
+        // Trust a CA that the user gave even if it is an intermediate one, as curl and rustls do.
         X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context.pointer), UInt(X509_V_FLAG_PARTIAL_CHAIN))
         if let authorityFile { try context.trust(authorityFile) }
         switch (certificateFile, keyFile) {
         case (let certificateFile?, let keyFile?):
             try context.use(certificateFile: certificateFile, keyFile: keyFile)
         case (nil, nil): break
-        default: throw .unusable("a client's certificate and its key are given together or not at all")
+        default: throw .unusable("a client certificate and its key must be given together")
         }
         return context
     }
@@ -88,11 +90,13 @@ public final class TLSContext: Sendable {
         SSL_CTX_set_cert_verify_callback(pointer, { store, _ in TLSSession.admits(store) ? 1 : 0 }, nil)
     }
 
-    /// Go and Java choose their certificate by these names. Told none, they show their first, whatever it is for.
+    /// Advertises the accepted CAs to clients. Go and Java choose their certificate by these names, and otherwise
+    /// present their first one, whatever its purpose.
     private func announce(_ authorityFile: String) throws(TLSError) {
-        let authorities = try PEMFile.certificates(authorityFile, what: "TLS authority")
+        let authorities = try PEMFile.certificates(authorityFile, what: "TLS CA cert")
         defer { withExtendedLifetime(authorities) {} }
-        // The names of a whole bundle would swell every handshake, and some of them would mislead.
+        // The names of a whole CA bundle would bloat every handshake, and some would lead clients to the wrong
+        // certificate.
         guard authorities.count <= 32 else { return }
         for authority in authorities {
             guard SSL_CTX_add_client_CA(pointer, authority.pointer) == 1 else { throw .failed(OpenSSLErrors.take()) }
@@ -101,10 +105,10 @@ public final class TLSContext: Sendable {
 
     func use(certificateFile: String, keyFile: String) throws(TLSError) {
         let chain = try PEMFile.certificates(certificateFile, what: "TLS cert")
-        for (place, certificate) in chain.enumerated() {
-            // The first one is copied by reference, the others are taken over.
+        for (index, certificate) in chain.enumerated() {
+            // OpenSSL retains the leaf certificate itself, but takes ownership of the chain certificates.
             let isTaken =
-                place == 0
+                index == 0
                 ? SSL_CTX_use_certificate(pointer, certificate.pointer)
                 : mneme_tls_add_chain(pointer, certificate.retained())
             guard isTaken == 1 else {
@@ -115,14 +119,14 @@ public final class TLSContext: Sendable {
         defer { EVP_PKEY_free(key) }
         guard SSL_CTX_use_PrivateKey(pointer, key) == 1, SSL_CTX_check_private_key(pointer) == 1 else {
             let reason = OpenSSLErrors.take()
-            throw .unusable("TLS key \(keyFile) does not go with TLS cert \(certificateFile): \(reason)")
+            throw .unusable("TLS key \(keyFile) does not match TLS cert \(certificateFile): \(reason)")
         }
     }
 
     func trust(_ authorityFile: String) throws(TLSError) {
-        for certificate in try PEMFile.certificates(authorityFile, what: "TLS authority") {
+        for certificate in try PEMFile.certificates(authorityFile, what: "TLS CA cert") {
             guard X509_STORE_add_cert(SSL_CTX_get_cert_store(pointer), certificate.pointer) == 1 else {
-                throw .unusable("TLS authority \(authorityFile) cannot be used: \(OpenSSLErrors.take())")
+                throw .unusable("TLS CA cert \(authorityFile) cannot be used: \(OpenSSLErrors.take())")
             }
         }
     }

@@ -1,12 +1,12 @@
 import NIOCore
 
-/// TLS on a channel: what comes from the socket is decrypted, what goes to it is encrypted.
+/// A channel handler that decrypts data from the socket and encrypts data written to it.
 ///
 /// Incoming bytes are decrypted as they arrive. Flushed writes are encrypted at once, so the channel's own buffer
-/// measures back-pressure. Writes made during the handshake wait here, at most until its deadline.
+/// measures back-pressure. Writes made during the handshake are queued here until it completes or times out.
 ///
-/// No plaintext may reach the socket, and none is delivered before the peer is verified. A closed socket is not taken
-/// for a clean end of TLS, because the data may have been truncated.
+/// No plaintext may reach the socket, and none is delivered before the peer is verified. A closed socket does not count
+/// as a clean TLS shutdown, because the data may have been truncated.
 public final class TLSHandler: ChannelDuplexHandler {
     public typealias InboundIn = ByteBuffer
     public typealias InboundOut = ByteBuffer
@@ -14,17 +14,17 @@ public final class TLSHandler: ChannelDuplexHandler {
     public typealias OutboundOut = ByteBuffer
 
     public static let handshakeTimeout = TimeAmount.seconds(10)
-    /// How long a peer may take to hear the last word, and to hang up after it.
+    /// How long a peer may take to receive the closing alert and close its side.
     static let closingTimeout = TimeAmount.seconds(2)
-    /// Encrypted bytes are passed on in portions of about this size.
+    /// Encrypted bytes are written to the channel in chunks of about this size.
     private static let portionBytes = 256 << 10
 
     private enum Phase {
         case waiting
         case handshaking
         case open
-        /// The last word is on its way or was heard, and the socket stays until the peer hangs up: closed earlier, with
-        /// bytes unread, it would take the last word back.
+        /// The closing alert is being sent or was sent. The socket stays open until the peer closes it, because closing
+        /// with unread bytes resets the connection and can discard the alert.
         case leaving
         case over
     }
@@ -37,15 +37,16 @@ public final class TLSHandler: ChannelDuplexHandler {
     private var session: TLSSession?
     private var writes = WaitingWrites()
     private var isEncrypting = false
-    /// The deadline of the handshake, then of the next look at the peer, at last of leaving.
+    /// The current timer: the handshake timeout, then the next check of the peer's certificate, then the closing
+    /// timeout.
     private var deadline: Scheduled<Void>?
-    /// The peer said that it was done, or nobody wants to hear it any more.
+    /// Whether the peer has finished sending, or this side has closed its input.
     private var inputEnded = false
     private var inputEndWasTold = false
     private var outputEnded = false
-    /// The channel took the last word.
+    /// Whether the closing alert was written to the channel.
     private var lastWordIsOut = false
-    /// Who asked to end the output before there was one.
+    /// The promises of pending requests to close the output, such as those made during the handshake.
     private var endOfOutput: [EventLoopPromise<Void>] = []
     private var wantsEndOfOutput = false
     private var closing: [EventLoopPromise<Void>] = []
@@ -56,21 +57,23 @@ public final class TLSHandler: ChannelDuplexHandler {
         host = nil
     }
 
-    /// - Parameter host: the name or address for which the server has to show a certificate, as in a URL.
+    /// Creates a handler for the client side of a connection.
+    /// - Parameter host: The name or address, as in a URL, that the server's certificate must match.
     public init(client tls: TLSContext, host: String, handshakeTimeout: TimeAmount = TLSHandler.handshakeTimeout) {
         self.tls = tls
         self.handshakeTimeout = handshakeTimeout
         self.host = host
     }
 
-    /// Dials another node. Which node has answered is for the caller to check, before it writes.
+    /// Creates a handler that dials another node. The caller must check the peer's node ID before writing.
     public convenience init(diallingNode tls: TLSContext) {
-        precondition(tls.isBetweenNodes, "any other context would accept a certificate for any name")
+        precondition(
+            tls.isBetweenNodes, "dialling a node requires a node context, because the host name is not verified")
         self.init(server: tls)
         dialsNode = true
     }
 
-    // MARK: Beginning
+    // MARK: Handshake
 
     public func handlerAdded(context: ChannelHandlerContext) {
         if context.channel.isActive { begin(context) }
@@ -93,7 +96,7 @@ public final class TLSHandler: ChannelDuplexHandler {
             self.drop(context, .handshakeTimeout(milliseconds: limit.nanoseconds / 1_000_000))
         }
         shakeHands(context)
-        // Whoever reads above may want nothing yet; the handshake does.
+        // The handshake needs input even if the handlers above have not asked to read yet.
         if phase == .handshaking { context.read() }
     }
 
@@ -115,7 +118,8 @@ public final class TLSHandler: ChannelDuplexHandler {
         }
     }
 
-    /// Whoever is taken off the allowlist, or whose authority is dropped, must not stay in by keeping a connection.
+    /// Rechecks the peer's certificate every second. A peer that is removed from the allowlist, or whose CA is no
+    /// longer trusted, must not keep access through an open connection.
     private func watchPeer(_ context: ChannelHandlerContext) {
         deadline = context.eventLoop.assumeIsolated().scheduleTask(in: .seconds(1)) {
             guard self.phase == .open, let session = self.session else { return }
@@ -127,7 +131,7 @@ public final class TLSHandler: ChannelDuplexHandler {
     // MARK: Reading
 
     public func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        // What nobody is going to read must not pile up.
+        // Discard input that will never be read, so that it does not accumulate.
         guard phase == .handshaking || (phase == .open && !inputEnded), let session else { return }
         let received = Self.unwrapInboundIn(data)
         session.feed(received)
@@ -136,10 +140,10 @@ public final class TLSHandler: ChannelDuplexHandler {
     }
 
     private func deliver(from session: TLSSession, _ context: ChannelHandlerContext, expectedBytes: Int) {
-        // Decrypted bytes are fewer than encrypted ones, but some may have come earlier.
+        // Plaintext is shorter than ciphertext, so this is enough unless part of a record arrived earlier.
         var plain = ByteBufferAllocator().buffer(capacity: max(512, expectedBytes))
         var step = TLSSession.Step.done
-        // Until nothing is left inside: no event would tell of that.
+        // Drain the session completely, because no event would signal the data left in OpenSSL's buffer.
         while case .done = step, session.hasInput { step = session.read(into: &plain) }
         if plain.readableBytes > 0 { context.fireChannelRead(Self.wrapInboundOut(plain)) }
         guard phase == .open else { return }
@@ -174,9 +178,9 @@ public final class TLSHandler: ChannelDuplexHandler {
         encrypt(context)
     }
 
-    /// Passes on all that was flushed.
+    /// Encrypts all flushed writes and passes them to the channel.
     private func encrypt(_ context: ChannelHandlerContext) {
-        // Whoever hears that something was written may write more before this is done: the loop below finds it.
+        // A promise callback may write more while this runs. The loop below picks those writes up.
         guard writes.hasFlushed, phase == .open, !isEncrypting, let session else { return }
         isEncrypting = true
         defer { isEncrypting = false }
@@ -184,7 +188,7 @@ public final class TLSHandler: ChannelDuplexHandler {
         while phase == .open, var write = writes.next() {
             var failure: TLSError?
             var isBlocked = false
-            // OpenSSL must not be asked to encrypt nothing.
+            // `SSL_write` must not be called with zero bytes.
             switch write.bytes.readableBytes > 0 ? session.write(&write.bytes) : .done {
             case .done: break
             case .needsBytes: isBlocked = true
@@ -206,12 +210,12 @@ public final class TLSHandler: ChannelDuplexHandler {
         }
     }
 
-    /// What OpenSSL has to say by itself: the handshake, answers to new keys.
+    /// Sends the records that OpenSSL generates itself, such as handshake messages and replies to key updates.
     private func sendOutput(of session: TLSSession, _ context: ChannelHandlerContext) {
         if let bytes = session.takeOutput() { context.writeAndFlush(Self.wrapOutboundOut(bytes), promise: nil) }
     }
 
-    // MARK: Ending
+    // MARK: Closing
 
     public func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
         switch (mode, phase) {
@@ -231,8 +235,8 @@ public final class TLSHandler: ChannelDuplexHandler {
             encrypt(context)
             leave(context, ChannelError.ioOnClosedChannel)
         case (_, .leaving): if let promise { closing.append(promise) }
-        // Without input there is no handshake, so this is the end of all. Between nodes every frame has its length,
-        // and waiting for a silent peer to hear the last word would delay the next dial.
+        // A handshake cannot finish without input, so close completely. Connections between nodes also skip the TLS
+        // shutdown: their frames are length-prefixed, and waiting for an unresponsive peer would delay the next dial.
         case (_, .waiting), (_, .handshaking), (.all, .open):
             phase = .over
             abandon(ChannelError.ioOnClosedChannel)
@@ -240,7 +244,7 @@ public final class TLSHandler: ChannelDuplexHandler {
         }
     }
 
-    /// Says that nothing more comes, and goes on to listen.
+    /// Sends `close_notify` and closes the output, while continuing to read.
     private func endOutput(_ context: ChannelHandlerContext) {
         encrypt(context)
         guard phase == .open, !outputEnded, let session else { return }
@@ -258,16 +262,16 @@ public final class TLSHandler: ChannelDuplexHandler {
             switch result {
             case .failure(let error): promise.fail(error)
             case .success where self.phase == .open: context.close(mode: .output, promise: promise)
-            // Somebody closed everything meanwhile.
+            // The whole channel was closed in the meantime.
             case .success: promise.succeed()
             }
         }
     }
 
-    /// The peer said that it was done. It may still listen, if whoever made this channel knows of half an end.
+    /// Handles the peer's `close_notify`. Writing can continue if the channel allows half-closure.
     private func peerHasEnded(_ context: ChannelHandlerContext) {
         inputEnded = true
-        // A channel without this option closes as a whole.
+        // A channel that does not support this option closes in both directions.
         let goesOn = (try? context.channel.syncOptions?.getOption(.allowRemoteHalfClosure)) ?? false
         if goesOn {
             inputEndWasTold = true
@@ -276,15 +280,15 @@ public final class TLSHandler: ChannelDuplexHandler {
         if phase == .open, !goesOn || outputEnded { leave(context, ChannelError.ioOnClosedChannel) }
     }
 
-    /// Sends the last word, be it an alert or the regular end, and waits for the peer to hang up.
-    /// - Parameter failure: what whoever is above has to know; the alert for the peer is made already.
+    /// Sends the closing alert, either an error alert or `close_notify`, and waits for the peer to close the socket.
+    /// - Parameter failure: The error to report up the pipeline. OpenSSL has already queued the alert for the peer.
     private func leave(_ context: ChannelHandlerContext, _ reason: any Error, after failure: TLSError? = nil) {
         guard phase != .leaving, phase != .over else { return }
         phase = .leaving
         deadline?.cancel()
         abandon(reason)
         if let failure {
-            // Before the socket can end: nobody listens to reasons after that.
+            // Report the error before the socket can close, because handlers ignore errors after that.
             context.fireErrorCaught(failure)
         } else if !outputEnded {
             session?.end()
@@ -310,12 +314,12 @@ public final class TLSHandler: ChannelDuplexHandler {
         context.close(promise: promise)
     }
 
-    /// OpenSSL gave up: the peer gets the alert, and whoever is above the reason.
+    /// Handles a fatal OpenSSL error: sends the alert to the peer and the error up the pipeline.
     private func fail(_ context: ChannelHandlerContext, _ error: TLSError) {
         leave(context, error, after: error)
     }
 
-    /// There is nobody to tell a last word.
+    /// Reports the error and closes the socket without sending an alert.
     private func drop(_ context: ChannelHandlerContext, _ error: TLSError) {
         phase = .over
         abandon(error)
@@ -323,7 +327,7 @@ public final class TLSHandler: ChannelDuplexHandler {
         context.close(promise: nil)
     }
 
-    /// Tells all who wait for a write that it will not be.
+    /// Fails the promises of all pending writes.
     private func abandon(_ reason: any Error) {
         if phase == .over { deadline?.cancel() }
         let promises = writes.abandon() + endOfOutput
@@ -331,7 +335,7 @@ public final class TLSHandler: ChannelDuplexHandler {
         for promise in promises { promise.fail(reason) }
     }
 
-    // MARK: The end of the socket
+    // MARK: Socket closure
 
     public func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         guard case ChannelEvent.inputClosed = event else { return context.fireUserInboundEventTriggered(event) }
@@ -350,7 +354,7 @@ public final class TLSHandler: ChannelDuplexHandler {
     }
 
     public func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        // Whoever is above has left, or knows the first reason.
+        // While closing, the handlers above have either closed the channel or already received the original error.
         if phase != .leaving { context.fireErrorCaught(error) }
     }
 

@@ -1,37 +1,37 @@
 import COpenSSL
 import NIOCore
 
-/// One connection's TLS between two buffers: encrypted bytes in, encrypted bytes out, no socket.
+/// The TLS state of one connection. It reads and writes encrypted bytes through buffers, and has no socket.
 ///
-/// A session lives on one event loop and must not be used after it has failed. It must leave OpenSSL's error queue
-/// empty, because all connections of a thread share that queue.
+/// A session is confined to one event loop and must not be used after it has failed. It must leave OpenSSL's error
+/// queue empty, because all connections of a thread share that queue.
 final class TLSSession {
     enum Step {
         case done
-        /// Nothing more until further bytes of the peer were fed.
+        /// No progress is possible until more bytes from the peer are fed in.
         case needsBytes
-        /// The peer said that this was all.
+        /// The peer sent `close_notify`.
         case ended
         case failed(TLSError)
     }
 
-    /// What fits into one record.
+    /// The maximum plaintext size of one TLS record.
     private static let recordBytes = 16 << 10
 
-    /// The newest context by which the peer was judged.
+    /// The newest context against which the peer was verified.
     private var context: TLSContext
     private let pointer: OpaquePointer
     private let buffers: UnsafeMutablePointer<CipherBuffers>
-    /// Whom this client wants to speak to; nil on a server and between nodes.
+    /// The host that the server's certificate must match. Nil on a server and between nodes.
     private let host: String?
-    /// The certificate that a client or another node showed.
+    /// The certificate that a client or another node presented.
     private(set) var shown: CertificateFacts?
     private var isVouched = false
-    /// Whether the first byte was one with which TLS can begin.
+    /// Whether the first byte received was a valid start of a TLS connection.
     private(set) var hasHeardTLS = false
     private var hasHeard = false
 
-    /// - Parameter host: nil for a server, and for a node that `dialsNode`.
+    /// - Parameter host: Nil for a server, and when `dialsNode` is true.
     init(_ context: TLSContext, host: String?, dialsNode: Bool = false) throws(TLSError) {
         ERR_clear_error()
         guard let pointer = SSL_new(context.pointer) else { throw .failed(OpenSSLErrors.take()) }
@@ -45,11 +45,11 @@ final class TLSSession {
         buffers = .allocate(capacity: 1)
         buffers.initialize(to: CipherBuffers())
         BIO_set_data(stream, buffers)
-        // The connection frees the stream with itself.
+        // The connection takes ownership of the BIO and frees it.
         SSL_set_bio(pointer, stream, stream)
-        // The head and the body of a record are then fetched in one step.
+        // With read-ahead, a record's header and body are fetched in one read.
         SSL_set_read_ahead(pointer, 1)
-        // Read by `admits` during calls of this object only, and never longer than it lives.
+        // Unretained is safe: `verifyPeer` reads this pointer only during calls made by this object.
         SSL_set_ex_data(pointer, 0, Unmanaged.passUnretained(self).toOpaque())
         if let host {
             SSL_set_connect_state(pointer)
@@ -70,18 +70,18 @@ final class TLSSession {
     /// "TLSv1.2" or "TLSv1.3", once the handshake is done.
     var version: String { String(cString: SSL_get_version(pointer)) }
 
-    /// Takes what the peer sent, for the next handshake step or read.
+    /// Buffers bytes from the peer for the next handshake step or read.
     func feed(_ bytes: ByteBuffer) {
         guard bytes.readableBytes > 0 else { return }
         if !hasHeard, let first = bytes.getInteger(at: bytes.readerIndex, as: UInt8.self) {
             hasHeard = true
-            // A handshake, or an alert instead of one.
+            // The record type is handshake (0x16) or alert (0x15).
             hasHeardTLS = first == 0x16 || first == 0x15
         }
         CipherBuffers.append(bytes, to: &buffers.pointee.received)
     }
 
-    /// Whether a read may find something. One that finds nothing costs OpenSSL a buffer.
+    /// Whether a read might return data. Checking first avoids OpenSSL's buffer allocation for an empty read.
     var hasInput: Bool { buffers.pointee.received != nil || SSL_has_pending(pointer) == 1 }
 
     func handshake() -> Step {
@@ -89,7 +89,7 @@ final class TLSSession {
         return step(SSL_do_handshake(pointer))
     }
 
-    /// Adds what can be decrypted to `plain`, at most one record.
+    /// Decrypts at most one record and appends it to `plain`.
     func read(into plain: inout ByteBuffer) -> Step {
         Self.clearErrors()
         var result: Int32 = 0
@@ -111,23 +111,23 @@ final class TLSSession {
         return step(result)
     }
 
-    /// Tells the peer that nothing more comes. The handshake must be complete.
+    /// Queues a `close_notify` alert for the peer. The handshake must be complete.
     func end() {
         ERR_clear_error()
-        // Zero means that the peer has not said the same yet, which is no error.
+        // Zero means that the peer has not sent its own `close_notify` yet, which is not an error.
         if SSL_shutdown(pointer) < 0 { ERR_clear_error() }
     }
 
-    /// How much waits to be sent.
+    /// The number of encrypted bytes waiting to be sent.
     var outputBytes: Int { buffers.pointee.unsent?.readableBytes ?? 0 }
 
-    /// What has to be sent. Also after a failure, when it is the alert that says why.
+    /// Removes and returns the encrypted bytes to send. After a failure they contain the error alert.
     func takeOutput() -> ByteBuffer? { buffers.pointee.unsent.take() }
 
-    /// Clearing walks every slot of the queue, also of an empty one.
+    /// Clears the error queue only if needed, because clearing visits every slot even when the queue is empty.
     private static func clearErrors() { if ERR_peek_error() != 0 { ERR_clear_error() } }
 
-    /// Must follow the call that it judges at once.
+    /// Interprets the result of an OpenSSL call. It must be called immediately after that call.
     private func step(_ result: Int32) -> Step {
         if result > 0 { return .done }
         switch SSL_get_error(pointer, result) {
@@ -137,9 +137,9 @@ final class TLSSession {
         }
     }
 
-    // MARK: Who the peer is
+    // MARK: Peer verification
 
-    /// Asked by OpenSSL, in the middle of a handshake, about the certificate of a client or another node.
+    /// OpenSSL's callback during a handshake. Returns whether the certificate of a client or another node is accepted.
     static func admits(_ store: OpaquePointer?) -> Bool {
         guard let connection = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()),
             let owner = SSL_get_ex_data(OpaquePointer(connection), 0),
@@ -149,24 +149,24 @@ final class TLSSession {
         let shown = CertificateFacts(certificate)
         session.shown = shown
         session.isVouched = session.context.namesAuthority && X509_verify_cert(store) == 1
-        // What the check left in the queue would be taken for a failure of the handshake.
+        // Errors left by the verification would be mistaken for a handshake failure.
         ERR_clear_error()
         guard let isListed = session.context.allowlist?.contains(shown.fingerprint) else { return session.isVouched }
         X509_STORE_CTX_set_error(store, isListed ? X509_V_OK : X509_V_ERR_CERT_REJECTED)
         return isListed
     }
 
-    /// What the handshake has proved, once it is done.
+    /// The result of the completed handshake.
     var established: TLSEstablished {
         TLSEstablished(
             version: version, clientFingerprint: shown?.fingerprint, isListed: context.allowlist != nil,
             vouched: isVouched ? shown : nil)
     }
 
-    /// Whether newer files still stand for the peer. Dates do not count: a peer that has renewed its certificate in time
-    /// keeps the connection that it made with the old one.
+    /// Whether a reloaded context still accepts the peer. Validity dates are ignored, so that a peer that renewed its
+    /// certificate in time keeps the connection that it opened with the old one.
     func isStillAdmitted(by newer: TLSContext) -> Bool {
-        guard newer !== context, let shown else { return true }
+        guard newer !== context, let shown = self.shown else { return true }
         context = newer
         guard newer.allowlist?.contains(shown.fingerprint) ?? true else { return false }
         return !isVouched
@@ -195,9 +195,9 @@ final class TLSSession {
         case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT: return .selfSigned
         case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT,
             X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY, X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
-            let places = SystemAuthorities.places
-            return context.namesAuthority || !places.areMissing
-                ? .unknownAuthority : .noAuthorities(file: places.file, directories: places.directories)
+            let locations = SystemAuthorities.places
+            return context.namesAuthority || !locations.areMissing
+                ? .unknownAuthority : .noAuthorities(file: locations.file, directories: locations.directories)
         default: return .untrusted(String(cString: X509_verify_cert_error_string(result)))
         }
     }

@@ -1,6 +1,4 @@
-// Small files as people save them: certificates, keys, lists.
-//
-// The size is limited, so that a wrong path cannot load a huge file into memory.
+// File input for certificates, keys and allowlists.
 
 #if canImport(Glibc)
 import Glibc
@@ -10,29 +8,32 @@ import Musl
 import Darwin
 #endif
 
+/// Reads small, hand-edited text files such as certificates, keys and allowlists.
+///
+/// The size is limited, so that a wrong path cannot load a huge file into memory.
 enum TextFile {
-    /// The bundle of all public authorities is a quarter of a megabyte.
+    /// The size limit. For comparison, the bundle of all public CAs is a quarter of a megabyte.
     static let bytesMax = 16 << 20
 
     struct Problem: Error {
         var reason: String
     }
 
-    /// The bytes without the mark that some editors put before the text.
+    /// Returns the file's bytes without a leading UTF-8 byte order mark.
     static func read(_ path: String) throws(Problem) -> [UInt8] {
         guard let file = fopen(path, "rb") else { throw Problem(reason: String(cString: strerror(errno))) }
         defer { fclose(file) }
         var bytes: [UInt8] = []
-        var piece = [UInt8](repeating: 0, count: 64 << 10)
+        var chunk = [UInt8](repeating: 0, count: 64 << 10)
         while true {
-            let count = fread(&piece, 1, piece.count, file)
-            bytes += piece.prefix(count)
+            let count = fread(&chunk, 1, chunk.count, file)
+            bytes += chunk.prefix(count)
             guard bytes.count <= bytesMax else { throw Problem(reason: "larger than \(bytesMax) bytes") }
-            if count < piece.count { break }
+            if count < chunk.count { break }
         }
-        // A directory opens, and fails here.
+        // Opening a directory succeeds, so that error shows up only here.
         guard ferror(file) == 0 else { throw Problem(reason: String(cString: strerror(errno))) }
-        let mark: [UInt8] = [0xef, 0xbb, 0xbf]
-        return bytes.starts(with: mark) ? Array(bytes.dropFirst(mark.count)) : bytes
+        let byteOrderMark: [UInt8] = [0xef, 0xbb, 0xbf]
+        return bytes.starts(with: byteOrderMark) ? Array(bytes.dropFirst(byteOrderMark.count)) : bytes
     }
 }

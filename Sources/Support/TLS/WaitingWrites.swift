@@ -1,8 +1,8 @@
 import NIOCore
 
-/// What was written and not encrypted yet, each with the promise of whoever wrote it.
+/// The queue of writes that are not encrypted yet, each with its promise.
 ///
-/// Each promise is handed on or failed exactly once, so that no writer waits forever.
+/// Each promise is passed on or failed exactly once, so that no writer waits forever.
 struct WaitingWrites {
     struct Write {
         var bytes: ByteBuffer
@@ -10,7 +10,7 @@ struct WaitingWrites {
     }
 
     private var queue = MarkedCircularBuffer<Write>(initialCapacity: 4)
-    /// Taken out and brought back, because the peer has to be heard first.
+    /// A dequeued write that was put back unfinished, for example because OpenSSL needs input from the peer first.
     private var interrupted: Write?
 
     mutating func append(_ write: Write) { queue.append(write) }
@@ -32,7 +32,7 @@ struct WaitingWrites {
     mutating func bringBack(_ write: Write) { interrupted = write }
 
     /// Empties the queue.
-    /// - Returns: the promises, for the caller to fail once nothing here is being changed: who hears it may write again.
+    /// - Returns: The promises. The caller fails them after this call returns, because a callback may write again.
     mutating func abandon() -> [EventLoopPromise<Void>] {
         var promises: [EventLoopPromise<Void>] = []
         if let promise = interrupted?.promise { promises.append(promise) }
@@ -45,7 +45,7 @@ struct WaitingWrites {
 }
 
 extension EventLoop {
-    /// One promise that decides all of these; nil when there are none.
+    /// Returns one promise that completes all of `promises`, or nil if there are none.
     func combined(_ promises: [EventLoopPromise<Void>]) -> EventLoopPromise<Void>? {
         guard promises.count > 1 else { return promises.first }
         let all = makePromise(of: Void.self)

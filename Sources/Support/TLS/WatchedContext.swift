@@ -1,10 +1,10 @@
 import Foundation
 import Synchronization
 
-/// A context that follows its files: when they change and are good, new connections use what they hold now.
+/// A TLS context that is rebuilt when its files change. New connections use the new files if they are valid.
 ///
-/// Files are taken only after two looks have found them alike. Otherwise half an allowlist, or a new certificate beside
-/// the old key, would be judged while somebody is still writing.
+/// Files are loaded only after two consecutive polls find them unchanged. Otherwise a half-written allowlist, or a new
+/// certificate with the old key, could be loaded.
 public final class WatchedContext: Sendable {
     private struct State {
         var taken: FileStamps
@@ -12,13 +12,14 @@ public final class WatchedContext: Sendable {
         var problem: String?
     }
 
-    /// Connections are given this one. Its `current` is the newest.
+    /// The context to hand to connections. Its `current` property is the most recently loaded version.
     public let context: TLSContext
     public let files: [String]
     private let make: @Sendable () throws(TLSError) -> TLSContext
     private let state: Mutex<State>
 
-    /// - Parameter files: all that `make` reads, the certificate first.
+    /// Loads the initial context by calling `make`, which is called again for each reload.
+    /// - Parameter files: Every file that `make` reads, with the certificate first.
     public init(files: [String], make: @escaping @Sendable () throws(TLSError) -> TLSContext) throws(TLSError) {
         let stamps = FileStamps(files)
         context = try make()
@@ -27,13 +28,14 @@ public final class WatchedContext: Sendable {
         state = Mutex(State(taken: stamps, seen: stamps))
     }
 
-    /// Why the files as they are now are not in use.
+    /// The reason that the current files were rejected, or nil if they were not.
     public var problem: String? { state.withLock { $0.problem } }
 
-    /// Looks at the files once. Refused files are tried at every look, because time alone can make them good.
-    /// - Returns: whether new files were taken.
+    /// Polls the files once. Rejected files are retried on every poll, because a certificate can become valid over
+    /// time.
+    /// - Returns: Whether new files were loaded.
     @discardableResult public func look() -> Bool {
-        // Files are read outside the lock, which event loops take to report the problem.
+        // Read the files outside the lock, because event loops take that lock to read `problem`.
         var next = state.withLock { $0 }
         let stamps = FileStamps(files)
         defer {
@@ -46,7 +48,7 @@ public final class WatchedContext: Sendable {
             if let pipe = stamps.pipe { throw .unusable("\(pipe) is a pipe, which cannot be read a second time") }
             let fresh = try make()
             guard FileStamps(files) == stamps else { return false }
-            // An expired certificate that is in use already must not keep a new allowlist out.
+            // An expired certificate that is already in use must not block a new allowlist.
             if let own = fresh.certificate, own != context.current.certificate, let lapse = own.lapse {
                 throw .unusable("TLS cert \(files[0]) \(lapse)")
             }
@@ -61,26 +63,27 @@ public final class WatchedContext: Sendable {
     }
 }
 
-/// Differs whenever one of the files was written, replaced, removed or given other permissions. Links are followed.
+/// File metadata that changes whenever one of the files is written, replaced, removed or given other permissions.
+/// Symbolic links are followed.
 public struct FileStamps: Equatable, Sendable {
     private var stamps: [[Int]] = []
     fileprivate var pipe: String?
 
     public init(_ paths: [String]) {
         for path in paths {
-            var facts = stat()
-            let isThere = stat(path, &facts) == 0
-            if isThere, facts.st_mode & S_IFMT == S_IFIFO {
+            var status = stat()
+            let isThere = stat(path, &status) == 0
+            if isThere, status.st_mode & S_IFMT == S_IFIFO {
                 pipe = path
                 continue
             }
             #if os(Linux)
-            let changed = facts.st_ctim
+            let changed = status.st_ctim
             #else
-            let changed = facts.st_ctimespec
+            let changed = status.st_ctimespec
             #endif
-            let inode = Int(truncatingIfNeeded: facts.st_ino)
-            stamps.append(isThere ? [inode, Int(facts.st_size), changed.tv_sec, changed.tv_nsec] : [])
+            let inode = Int(truncatingIfNeeded: status.st_ino)
+            stamps.append(isThere ? [inode, Int(status.st_size), changed.tv_sec, changed.tv_nsec] : [])
         }
     }
 }

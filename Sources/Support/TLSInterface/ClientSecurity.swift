@@ -1,36 +1,36 @@
 import Foundation
 import NIOCore
 
-/// All that a client's connection knows of TLS.
+/// A client's trusted CAs and certificate, ready for use on connections.
 ///
-/// `Exchange` uses these protocols and `TLS` fulfils them. Neither imports the other, so a program that speaks plain HTTP
-/// only does not link libssl.
-///
-/// Whom a client trusts and what it shows, ready for use on connections.
+/// The protocols in this file are a client connection's only interface to TLS. `MnemeHTTPClient` uses them and `TLS`
+/// implements them. Neither imports the other, so a program that uses only plain HTTP does not link libssl.
 public protocol ClientSecurity: Sendable {
-    /// The handler that goes next to the socket and makes one connection private.
-    /// - Parameter host: the name or address for which the server has to show a certificate.
+    /// Returns the handler that encrypts one connection. It must be the first in the pipeline, next to the socket.
+    /// - Parameter host: The name or address that the server's certificate must match.
     func clientHandler(host: String) -> any ChannelHandler
 }
 
-/// The handler sends one up the pipeline when the connection is private.
+/// The event that the TLS handler sends up the pipeline when the handshake is complete.
 public protocol SecuredEvent {}
 
-/// What the handler sends up the pipeline when it fails.
+/// An error that the TLS handler sends up the pipeline.
 public protocol SecurityFailure: Error {
-    /// Whether the peer did no more than hang up without the last word of TLS.
+    /// Whether the peer merely closed the connection without a TLS `close_notify` alert.
     var isTruncation: Bool { get }
-    /// Whether the peer turned this side's certificate down, and so has read nothing of what followed it.
+    /// Whether the peer rejected this side's certificate, and therefore read none of the data sent after it.
     var refusesCertificate: Bool { get }
 }
 
+/// A factory for `ClientSecurity` values, implemented by the `TLS` module.
 package protocol ClientSecuritySource: AnyObject, SendableMetatype {
-    /// - Parameter directory: holds `ca.crt`, and perhaps `tls.crt` and `tls.key`; nil trusts what the system trusts.
+    /// - Parameter directory: Contains `ca.crt`, and optionally `tls.crt` and `tls.key`. Nil uses the system's CAs.
     static func security(directory: String?) throws -> any ClientSecurity
 }
 
+/// Finds the TLS implementation at run time, if the program links one.
 package enum LinkedSecurity {
-    /// nil in a program without the target `TLS`. Swift runs no code of a module when a program starts, so the class is
-    /// found by its name: otherwise every program would have to remember a call before its first connection.
+    /// Nil in a program without the `TLS` target. Swift has no module initializers, so the class is looked up by name.
+    /// Otherwise every program would have to register it before its first connection.
     package static let source = NSClassFromString("TLS.ClientContexts") as? any ClientSecuritySource.Type
 }

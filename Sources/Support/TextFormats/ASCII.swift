@@ -6,9 +6,10 @@ public enum ASCII {
     @inlinable public static func equalIgnoringCase(_ left: String, _ right: String) -> Bool {
         left.utf8.count == right.utf8.count && left.utf8.elementsEqual(right.utf8) { lowercased($0) == lowercased($1) }
     }
-    /// Printable ASCII without space.
+    /// Whether the byte is printable ASCII other than a space.
     public static func isVisible(_ byte: UInt8) -> Bool { byte > 0x20 && byte < 0x7f }
 
+    /// Returns the value of a hexadecimal digit in either case, or nil for any other byte.
     public static func hexadecimalDigit(_ byte: UInt8) -> UInt8? {
         switch byte {
         case UInt8(ascii: "0")...UInt8(ascii: "9"): byte - UInt8(ascii: "0")
@@ -19,7 +20,7 @@ public enum ASCII {
     }
 }
 
-/// Two lower-case digits for each byte.
+/// Encodes bytes as lower-case hexadecimal, two digits per byte.
 public func hexadecimal(_ bytes: some Sequence<UInt8>) -> String {
     let digits = Array("0123456789abcdef".utf8)
     var text: [UInt8] = []

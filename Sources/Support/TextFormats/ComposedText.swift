@@ -1,21 +1,22 @@
 import Foundation
 
-/// Names that look alike and have other bytes: `é` is one character to most keyboards, and an `e` with an accent behind
-/// it in file names of a Mac.
+/// Unicode normalisation, for names that look the same but have different bytes.
 ///
-/// Names are compared in Unicode's NFC but stored as typed. Apply depends on this form, and nodes may be built with
-/// different versions of Unicode. A text with characters that the oldest of them lacks is therefore left as it is.
+/// Most keyboards produce `é` as one character, but macOS file names have an `e` followed by an accent. Names are
+/// therefore compared in NFC, but stored as typed. The state machine depends on this form, and nodes may be built with
+/// different Unicode versions. A text with characters that the oldest of those versions lacks is left unchanged.
 public enum ComposedText {
-    /// What Unicode says about characters that were there by then never changes.
+    /// The newest Unicode version that every build supports. The normalisation of its characters is stable.
     private static let knownVersion: Unicode.Version = (15, 0)
 
-    /// The same for any two texts that Unicode calls canonically equivalent.
+    /// Returns the NFC form, which is the same for any two canonically equivalent texts.
     public static func of(_ text: String) -> String {
         guard !isASCII(text), isKnown(text) else { return text }
         return text.precomposedStringWithCanonicalMapping
     }
 
-    /// The forms in which others may have typed a text: nearly all are wholly of one kind.
+    /// Returns the text and its NFC and NFD forms, without duplicates. Real input is nearly always in one of those
+    /// forms.
     public static func variants(of text: String) -> [String] {
         guard !isASCII(text), isKnown(text) else { return [text] }
         var found = [text]
@@ -26,10 +27,11 @@ public enum ComposedText {
         return found
     }
 
-    /// The same with letters in their usual width and form: for comparing words, never for names.
+    /// Returns the NFKC form, which also folds width and presentation variants. Use it for search terms, never for
+    /// names.
     public static func compatible(_ text: String) -> String {
         guard !isASCII(text), isKnown(text) else { return text }
-        // The first leaves letters apart that it has just made of others.
+        // The compatibility mapping does not compose the characters that it produces, so a second pass is needed.
         return text.precomposedStringWithCompatibilityMapping.precomposedStringWithCanonicalMapping
     }
 

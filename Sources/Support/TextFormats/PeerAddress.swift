@@ -1,19 +1,19 @@
-// Where a peer listens: a host name or IP address and a port.
-//
-// This code parses `host:port` and `[ipv6]:port`, with errors that say what is wrong. It must never resolve names.
-
+/// The error for text that is not a valid `PeerAddress`.
 public struct PeerAddressError: Error, Hashable, Sendable, CustomStringConvertible {
     public var text: String
     public var problem: String
     public var description: String { "peer address \"\(text)\" \(problem); expected host:port or [ipv6]:port" }
 }
 
+/// The address of a peer's listener: a host name or IP address, and a port.
+///
+/// This type parses `host:port` and `[ipv6]:port`. It must never resolve names.
 public struct PeerAddress: Hashable, Sendable, CustomStringConvertible {
     /// Longest host name that DNS can carry (RFC 1035 §2.3.4).
     public static let hostBytesMax = 253
 
     public var host: String
-    /// 1 to 65535.
+    /// The port, from 1 to 65535.
     public var port: Int
 
     public init(host: String, port: Int) {
@@ -35,13 +35,13 @@ public struct PeerAddress: Hashable, Sendable, CustomStringConvertible {
             let rest = text[text.index(after: close)...]
             guard rest.hasPrefix(":") else { throw fail("has no port after ']'") }
             port = rest.dropFirst()
-            guard host.contains(":") else { throw fail("has brackets around something that is no IPv6 address") }
+            guard host.contains(":") else { throw fail("has brackets around a host that is not an IPv6 address") }
         } else {
             guard let colon = text.lastIndex(of: ":") else { throw fail("has no port") }
             host = text[..<colon]
             port = text[text.index(after: colon)...]
             guard !host.contains(":") else {
-                throw fail("has several colons; an IPv6 address must stand in brackets, as in [::1]:7001")
+                throw fail("has several colons; an IPv6 address must be in brackets, as in [::1]:7001")
             }
         }
         guard !host.isEmpty else { throw fail("has no host") }
@@ -49,7 +49,7 @@ public struct PeerAddress: Hashable, Sendable, CustomStringConvertible {
             throw fail("has a host of \(host.utf8.count) bytes; the limit is \(PeerAddress.hostBytesMax)")
         }
         guard host.utf8.allSatisfy(PeerAddress.isHostByte) else {
-            throw fail("has a host with characters that no name or IP address has")
+            throw fail("has a host with characters that are not allowed in a name or IP address")
         }
         guard !port.isEmpty else { throw fail("has no port after ':'") }
         guard port.utf8.count <= 5, port.utf8.allSatisfy({ (48...57).contains($0) }), let number = Int(port),
@@ -58,7 +58,7 @@ public struct PeerAddress: Hashable, Sendable, CustomStringConvertible {
         self.init(host: String(host), port: number)
     }
 
-    /// Letters, digits, '.', '-', '_', ':' and the '%' of an IPv6 zone.
+    /// Whether the byte is a letter, a digit, '.', '-', '_', ':' or the '%' of an IPv6 zone.
     private static func isHostByte(_ byte: UInt8) -> Bool {
         switch byte {
         case 0x30...0x39, 0x41...0x5A, 0x61...0x7A, 0x2D, 0x2E, 0x3A, 0x5F, 0x25: true
@@ -66,8 +66,8 @@ public struct PeerAddress: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Whether a member that the cluster knows at `known` may be reached here for all. Not where everybody means another
-    /// machine by it: what a node listens on (0.0.0.0), or finds itself by (localhost).
+    /// Whether this address may replace `known` as a member's cluster-wide address. A wildcard (0.0.0.0) may not,
+    /// because it means a different machine on each node. Nor may loopback, unless `known` is also loopback.
     public func mayReplace(_ known: PeerAddress) -> Bool {
         self != known && !isUnspecified && (!isLoopback || known.isLoopback)
     }

@@ -1,4 +1,4 @@
-/// The words of a written time, read from left to right.
+/// Parses the tokens of a date and time from left to right.
 ///
 /// The parser never guesses which number is the month: either the year comes first, or the month is given by name.
 struct TimeWords {
@@ -12,7 +12,7 @@ struct TimeWords {
     private var clock: CalendarTime.Clock?
     private var hasHalf = false
     private var offsetSeconds: Int64?
-    /// Whether the offset is that of a name, which may have a number behind it: `GMT+0100`.
+    /// Whether the offset came from a zone name, which a numeric offset may follow, as in `GMT+0100`.
     private var hasOffsetName = false
 
     private static let months = [
@@ -27,7 +27,7 @@ struct TimeWords {
         skipBlanks()
     }
 
-    /// Ten digits are seconds, thirteen milliseconds: the years 2001 to 2286.
+    /// Parses a Unix time: ten digits are seconds and thirteen are milliseconds. That covers the years 2001 to 2286.
     mutating func secondsSince1970() -> Instant? {
         let start = place
         defer { place = start }
@@ -50,7 +50,7 @@ struct TimeWords {
         if digitsAhead >= 4, !takeNumberedDate() { return nil }
         skipBlanks()
         while place < bytes.count {
-            // What a program says about the offset that it has just given.
+            // Ignore a bracketed zone name after the offset, as in `+0100 (CET)`.
             if offsetSeconds != nil, bytes[place] == UInt8(ascii: "(") || bytes[place] == UInt8(ascii: "[") { break }
             guard takeWord() else { return nil }
             skipBlanks()
@@ -60,9 +60,9 @@ struct TimeWords {
         return time.isValid ? time : nil
     }
 
-    // MARK: words
+    // MARK: Tokens
 
-    /// `2026-12-21`, `2026/12/21` or `20261221`, and the `T` that may follow.
+    /// Reads `2026-12-21`, `2026/12/21` or `20261221`, and an optional `T` with a time.
     private mutating func takeNumberedDate() -> Bool {
         if digitsAhead == 8 {
             (year, month, day) = (number(4), number(2), number(2))
@@ -82,7 +82,7 @@ struct TimeWords {
     private mutating func takeWord() -> Bool {
         switch bytes[place] {
         case UInt8(ascii: "0")...UInt8(ascii: "9"): takeNumber()
-        // `21-Dec-2026`; behind a whole date it is an offset.
+        // A separator, as in `21-Dec-2026`. After a complete date, a minus starts an offset.
         case UInt8(ascii: "-") where year == nil || month == nil || day == nil: take("-")
         case UInt8(ascii: "+"), UInt8(ascii: "-"): takeOffset()
         default: takeName()
@@ -112,7 +112,7 @@ struct TimeWords {
         switch name {
         case "am", "pm": return takeHalf(isAfternoon: name == "pm")
         case "z", "utc", "gmt":
-            // `+0000 UTC` says it twice.
+            // In `+0000 UTC` the offset is already set.
             if offsetSeconds == nil { (offsetSeconds, hasOffsetName) = (0, true) }
             return true
         default: break
@@ -122,7 +122,7 @@ struct TimeWords {
             month = Int64(number + 1)
             return true
         }
-        // The name of a zone alone can mean several; behind its offset it says nothing new.
+        // Other zone names are ambiguous, so they are accepted only after a numeric offset, and then ignored.
         return Self.days.contains(where: isShort) || offsetSeconds != nil
     }
 
@@ -133,7 +133,7 @@ struct TimeWords {
         return true
     }
 
-    /// `15:59`, `15:59:42`, `15:59:42.5`, and without colons behind a `T`.
+    /// Reads `15:59`, `15:59:42` or `15:59:42.5`. After a `T` the colons are optional.
     private mutating func takeClock() -> Bool {
         guard clock == nil else { return false }
         let hasColons = digitsAhead <= 2
@@ -173,7 +173,7 @@ struct TimeWords {
         return true
     }
 
-    // MARK: characters
+    // MARK: Characters
 
     private mutating func skipBlanks() {
         while place < bytes.count, [0x20, 0x09, 0x0A, 0x0D, UInt8(ascii: ",")].contains(bytes[place]) { place += 1 }
@@ -189,7 +189,7 @@ struct TimeWords {
         bytes[place...].prefix { $0 >= UInt8(ascii: "0") && $0 <= UInt8(ascii: "9") }.count
     }
 
-    /// Exactly so many digits of those that are there.
+    /// Reads exactly `count` digits, or returns nil if fewer are available.
     private mutating func number(_ count: Int) -> Int64? {
         guard digitsAhead >= count else { return nil }
         defer { place += count }
@@ -201,7 +201,7 @@ struct TimeWords {
         return (1...2).contains(count) ? number(count) : nil
     }
 
-    /// Nanoseconds; digits beyond the ninth are cut.
+    /// Reads a fraction as nanoseconds, ignoring digits beyond the ninth.
     private mutating func fraction() -> Int64? {
         let count = digitsAhead
         guard count > 0, var nanoseconds = number(min(count, 9)) else { return nil }

@@ -1,18 +1,18 @@
-/// RFC 3339 text of an instant and back, in the exact form of v0.6.3: `+00:00`, and 0, 3, 6 or 9 fractional digits.
+/// Formats and parses RFC 3339 timestamps in the exact form of v0.6.3: `+00:00`, and 0, 3, 6 or 9 fractional digits.
 ///
-/// Dates use the proleptic Gregorian calendar; `WrittenTime` reads other forms. Apply depends on this code, so it must
-/// not read a clock or locale, and must never change how it parses a text: replicas would diverge.
+/// Dates use the proleptic Gregorian calendar; `WrittenTime` parses other formats. The state machine depends on this
+/// code, so it must not read a clock or locale, and its parsing must never change, or replicas would diverge.
 public enum Timestamp {
     public static let nanosecondsPerSecond: Int64 = 1_000_000_000
 
-    /// The shortest of 0, 3, 6, 9 fractional digits that is exact, offset `+00:00`.
-    /// - Parameter nanoseconds: since 1970-01-01T00:00:00Z.
+    /// Formats a time with the offset `+00:00` and the fewest of 0, 3, 6 or 9 fractional digits that are exact.
+    /// - Parameter nanoseconds: The time since 1970-01-01T00:00:00Z.
     public static func text(nanoseconds: Int64) -> String {
         let (seconds, fraction) = floorDivided(nanoseconds, by: nanosecondsPerSecond)
         return text(Instant(seconds: seconds, nanoseconds: fraction))
     }
 
-    /// The form in which times are stored: of two such texts the later instant is the greater one.
+    /// Formats an instant in the stored form, whose bytewise order is chronological.
     public static func text(_ instant: Instant) -> String {
         let fraction = instant.nanoseconds
         let (days, secondOfDay) = floorDivided(instant.seconds, by: 86_400)
@@ -44,10 +44,10 @@ public enum Timestamp {
         return String(decoding: out, as: UTF8.self)
     }
 
-    /// Full date, `T`, `t` or space, `HH:MM:SS[.digits]`, `Z`, `z` or `±HH:MM`. A leap second (`:60`) is the last
-    /// nanosecond of its minute's 59th second plus one second. Digits beyond the ninth are cut.
-    /// - Returns: nanoseconds since 1970, held at the ends of `Int64` for valid dates outside 1677…2262;
-    ///   nil when the text is not RFC 3339.
+    /// Parses a full date, then `T`, `t` or a space, `HH:MM:SS[.digits]`, and `Z`, `z` or `±HH:MM`. A leap second
+    /// (`:60`) counts as the first second of the next minute. Digits beyond the ninth are ignored.
+    /// - Returns: Nanoseconds since 1970, clamped to the range of `Int64` for valid dates outside 1677…2262. Nil if the
+    ///   text is not RFC 3339.
     public static func parse(_ text: String) -> Int64? {
         guard let instant = instant(text) else { return nil }
         let (scaled, overflow) = instant.seconds.multipliedReportingOverflow(by: nanosecondsPerSecond)
@@ -56,10 +56,10 @@ public enum Timestamp {
         return carried ? .max : sum
     }
 
-    /// The same instant in the stored form; nil when the text is not RFC 3339.
+    /// Converts a timestamp to the stored form. Returns nil if the text is not RFC 3339.
     public static func normal(_ text: String) -> String? { instant(text).map { self.text($0) } }
 
-    /// Reads the same syntax as `parse`, but without its limits.
+    /// Parses the same syntax as `parse`, without clamping to the range of `Int64` nanoseconds.
     public static func instant(_ text: String) -> Instant? {
         var scanner = Scanner(Array(text.utf8))
         guard let year = scanner.digits(4), scanner.take("-"), let month = scanner.digits(2), scanner.take("-"),
@@ -80,13 +80,13 @@ public enum Timestamp {
         return Instant(seconds: seconds, nanoseconds: fraction)
     }
 
-    /// Julian day number, as ages are computed from; nil when the text is not RFC 3339.
+    /// Returns the Julian day number, which is used to compute ages. Returns nil if the text is not RFC 3339.
     public static func julianDay(_ text: String) -> Double? {
         guard let nanoseconds = parse(text) else { return nil }
         return 2_440_587.5 + Double(nanoseconds) / (86_400 * Double(nanosecondsPerSecond))
     }
 
-    /// `nanoseconds + seconds`, held at the ends of `Int64`.
+    /// Returns `nanoseconds + seconds`, saturating at the limits of `Int64`.
     public static func adding(seconds: Int64, to nanoseconds: Int64) -> Int64 {
         let (scaled, overflow) = seconds.multipliedReportingOverflow(by: nanosecondsPerSecond)
         if overflow { return seconds < 0 ? .min : .max }
@@ -94,9 +94,9 @@ public enum Timestamp {
         return carried ? (seconds < 0 ? .min : .max) : sum
     }
 
-    // MARK: calendar
+    // MARK: Calendar
 
-    /// Days from civil and back: H. Hinnant, "chrono-Compatible Low-Level Date Algorithms".
+    /// Converts a calendar date to days since 1970. See H. Hinnant, "chrono-Compatible Low-Level Date Algorithms".
     public static func daysSinceEpoch(year: Int64, month: Int64, day: Int64) -> Int64 {
         let shifted = month <= 2 ? year - 1 : year
         let era = floorDivided(shifted, by: 400).quotient
@@ -144,17 +144,18 @@ public enum Timestamp {
     }
 }
 
-/// A point in time of the years 0 to 9999, which are those that a text can name.
+/// A point in time in the years 0 to 9999, the range that RFC 3339 can express.
 public struct Instant: Hashable, Comparable, Sendable {
     /// The seconds since 1970-01-01T00:00:00Z.
     public private(set) var seconds: Int64
-    /// 0 to 999 999 999, on top of them.
+    /// The fraction of the second, from 0 to 999,999,999.
     public private(set) var nanoseconds: Int64
 
     private static let first = Timestamp.daysSinceEpoch(year: 0, month: 1, day: 1) * 86_400
     private static let last = Timestamp.daysSinceEpoch(year: 10_000, month: 1, day: 1) * 86_400 - 1
 
-    /// Held at the ends: an offset may lead out of the first year or the last.
+    /// Creates an instant, clamped to the supported range. A zone offset can push a time outside the first or last
+    /// year.
     public init(seconds: Int64, nanoseconds: Int64 = 0) {
         self.seconds = min(max(seconds, Instant.first), Instant.last)
         self.nanoseconds = seconds < Instant.first ? 0 : seconds > Instant.last ? 999_999_999 : nanoseconds
@@ -164,7 +165,7 @@ public struct Instant: Hashable, Comparable, Sendable {
         (left.seconds, left.nanoseconds) < (right.seconds, right.nanoseconds)
     }
 
-    /// The last one before it.
+    /// The instant one nanosecond earlier.
     public var previous: Instant {
         nanoseconds > 0
             ? Instant(seconds: seconds, nanoseconds: nanoseconds - 1)
@@ -226,7 +227,7 @@ private struct Scanner {
 }
 
 extension Timestamp {
-    /// Compares two texts as instants, or as bytes if they do not name instants.
+    /// Compares two timestamps chronologically, or bytewise if either does not parse.
     public static func isLater(_ text: String, than other: String) -> Bool {
         guard let instant = parse(text), let otherInstant = parse(other) else {
             return other.utf8.lexicographicallyPrecedes(text.utf8)
@@ -234,12 +235,14 @@ extension Timestamp {
         return instant > otherInstant
     }
 
-    /// `nanoseconds - other`, held at the ends of `Int64`: dates of the first and the last years lie there.
+    /// Returns `nanoseconds - other`, saturating, because very early and very late dates parse to the limits of
+    /// `Int64`.
     public static func difference(_ nanoseconds: Int64, _ other: Int64) -> Int64 {
         let (difference, overflow) = nanoseconds.subtractingReportingOverflow(other)
         return overflow ? (other < 0 ? .max : .min) : difference
     }
 
+    /// Returns the later of two timestamps, or `text` if `other` is nil.
     public static func latest(_ text: String, _ other: String?) -> String {
         guard let other else { return text }
         return isLater(other, than: text) ? other : text

@@ -1,12 +1,12 @@
-/// Text as people type it and as their editors and systems save it: the one way in for every surface and every file.
+/// Decodes and validates user-supplied text. Every interface and file reader uses it for its input.
 ///
-/// This code decides which marks and line ends are accepted, and describes what it refuses. A text that can be stored
-/// as it is stays unchanged.
+/// It defines which byte order marks and line endings are accepted, and describes rejected characters. Text that can be
+/// stored as it is stays unchanged.
 public enum WrittenText {
-    /// The bytes of a text as UTF-8 without a byte-order mark. UTF-16 and UTF-32 are known by their marks; without one,
-    /// and where the bytes are not what their mark says, they are given back as they are.
+    /// Converts text to UTF-8 without a byte order mark. UTF-16 and UTF-32 are detected by their marks. Input without a
+    /// mark, or that is invalid for its mark, is returned unchanged.
     public static func utf8(_ bytes: [UInt8]) -> [UInt8] {
-        // No JSON begins with such a byte.
+        // Fast path: only these bytes can start a byte order mark, and JSON never starts with them.
         guard let first = bytes.first, first >= 0xEF || first == 0 else { return bytes }
         if bytes.starts(with: [0xEF, 0xBB, 0xBF]) { return Array(bytes.dropFirst(3)) }
         let decoded: String? =
@@ -24,7 +24,7 @@ public enum WrittenText {
         return decoded.map { Array($0.utf8) } ?? bytes
     }
 
-    /// Behind the mark; half a unit at the end makes the text invalid.
+    /// Returns the code units after the byte order mark. An incomplete last unit makes the result invalid.
     private static func units<Unit: FixedWidthInteger>(_ bytes: [UInt8], as _: Unit.Type, isLittle: Bool) -> [Unit] {
         let width = Unit.bitWidth / 8
         var units: [Unit] = []
@@ -37,7 +37,7 @@ public enum WrittenText {
         return units
     }
 
-    /// Removes surrounding blanks. Names are trimmed because invisible blanks should not make two names differ.
+    /// Removes surrounding whitespace. Names are trimmed so that invisible characters cannot make two names differ.
     public static func trimmed(_ text: String) -> String {
         let scalars = text.unicodeScalars
         guard let first = scalars.firstIndex(where: { !$0.properties.isWhitespace }),
@@ -47,7 +47,7 @@ public enum WrittenText {
             ? text : String(scalars[first...last])
     }
 
-    /// Converts line ends to LF, for receivers that accept no others.
+    /// Converts CRLF to LF, for receivers that accept only LF.
     public static func withPlainLineEnds(_ text: String) -> String {
         guard text.utf8.contains(0x0D) else { return text }
         var bytes: [UInt8] = []
@@ -59,17 +59,16 @@ public enum WrittenText {
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    // MARK: control characters
+    // MARK: Control characters
 
-    /// The first character that no text can have: of Unicode's category Cc all but the tab and the ends of lines, which
-    /// are LF and CR LF.
+    /// Returns the first forbidden character: any of Unicode category Cc, except tab and the line endings LF and CRLF.
     public static func controlCharacter(in text: String) -> ControlCharacter? {
         var text = text
         guard text.withUTF8({ firstControl($0) }) != nil else { return nil }
         var found = ControlCharacter(scalar: "\0", line: 1, column: 1)
         let scalars = Array(text.unicodeScalars)
-        for (place, scalar) in scalars.enumerated() {
-            let isLineEnd = scalar == "\r" && place + 1 < scalars.count && scalars[place + 1] == "\n"
+        for (index, scalar) in scalars.enumerated() {
+            let isLineEnd = scalar == "\r" && index + 1 < scalars.count && scalars[index + 1] == "\n"
             if scalar.properties.generalCategory == .control, scalar != "\n", scalar != "\t", !isLineEnd {
                 found.scalar = scalar
                 return found
@@ -80,22 +79,23 @@ public enum WrittenText {
         return nil
     }
 
-    /// Its offset, by bytes alone: U+0000 to 1F and U+007F to 9F, of which the upper half is C2 80 to 9F.
+    /// Returns the byte offset of the first forbidden control character, without decoding. These are U+0000 to U+001F
+    /// and U+007F to U+009F; U+0080 to U+009F are encoded as C2 80 to C2 9F.
     private static func firstControl(_ bytes: UnsafeBufferPointer<UInt8>) -> Int? {
-        for (place, byte) in bytes.enumerated() {
+        for (index, byte) in bytes.enumerated() {
             if byte < 0x20 {
                 if byte == 0x0A || byte == 0x09 { continue }
-                if byte == 0x0D, place + 1 < bytes.count, bytes[place + 1] == 0x0A { continue }
-                return place
+                if byte == 0x0D, index + 1 < bytes.count, bytes[index + 1] == 0x0A { continue }
+                return index
             }
-            if byte == 0x7F { return place }
-            if byte >= 0x80, byte <= 0x9F, place > 0, bytes[place - 1] == 0xC2 { return place }
+            if byte == 0x7F { return index }
+            if byte >= 0x80, byte <= 0x9F, index > 0, bytes[index - 1] == 0xC2 { return index }
         }
         return nil
     }
 }
 
-/// A character that nobody can see, named so that it can be found.
+/// An invisible control character and its position in a text, for error messages.
 public struct ControlCharacter: Hashable, Sendable, CustomStringConvertible {
     public internal(set) var scalar: Unicode.Scalar
     /// Lines and columns count from 1, in Unicode characters rather than bytes.

@@ -1,36 +1,40 @@
-/// A time as people, programs and other stores write it: the one reader for every surface and every file.
+/// A time parsed from one of the common formats that people, programs and other stores use. Every interface and file
+/// reader parses times with it.
 ///
-/// Ambiguous forms such as 01/02/2026 are refused. The reader consults neither the clock nor the machine's time zone; a
+/// Ambiguous formats such as 01/02/2026 are rejected. The parser reads neither the clock nor the machine's time zone; a
 /// caller that knows the zone passes it in.
 public struct WrittenTime: Hashable, Sendable {
     /// Maps a local wall-clock time, given as seconds since 1970 as if it were UTC, to its UTC offset in seconds.
     public typealias Zone = (_ wallSeconds: Int64) -> Int64
 
-    /// What to write instead, for messages.
+    /// Examples of the accepted formats, for error messages.
     public static let forms =
         "2026-12-21T15:59:42+01:00, 2026-12-21 15:59, 2026-12-21, Mon, 21 Dec 2026 15:59:42 +0100 or seconds since 1970"
-    /// Longer than any form; a fraction may have any number of digits.
+    /// The input size limit. It exceeds the length of every format, because a fraction may have any number of digits.
     public static let bytesMax = 128
 
-    /// The instant that was named. A date without a time gives the first instant of that day.
+    /// The parsed instant. A date without a time gives the first instant of that day.
     public let instant: Instant
     /// This equals `instant`, except that a date without a time gives the last instant of that day.
     public let end: Instant
 
+    /// Parses a time.
     /// - Parameters:
-    ///   - zone: for a time without an offset; Greenwich unless given.
-    ///   - hasFormBlanks: a blank before the offset may have been a plus, as in a query that somebody typed.
-    /// - Returns: nil for what is no time, or not one alone.
+    ///   - zone: The zone for a time without an offset. The default is UTC.
+    ///   - spaceMayBePlus: Whether a space before the offset may stand for a plus, as in an unescaped URL query.
+    /// - Returns: Nil if the text is not a time, or is ambiguous.
     public init?(_ text: String, zone: Zone = { _ in 0 }, hasFormBlanks: Bool = false) {
         guard text.utf8.count <= WrittenTime.bytesMax else { return nil }
-        // Nearly all of them: what programs send.
+        // Fast path: programs nearly always send RFC 3339.
         if let instant = Timestamp.instant(text) {
-            (self.instant, end) = (instant, instant)
+            self.instant = instant
+            end = instant
             return
         }
         var words = TimeWords(text, hasFormBlanks: hasFormBlanks)
         if let instant = words.secondsSince1970() {
-            (self.instant, end) = (instant, instant)
+            self.instant = instant
+            end = instant
             return
         }
         guard let parts = words.calendarTime() else { return nil }
@@ -47,12 +51,12 @@ public struct WrittenTime: Hashable, Sendable {
         end = self.instant
     }
 
-    /// The form in which it is stored and answered.
+    /// The instant in the form used for storage and responses.
     public var text: String { Timestamp.text(instant) }
     public var endText: String { Timestamp.text(end) }
 }
 
-/// A date by the calendar, and what stood beside it.
+/// A calendar date with an optional time of day and UTC offset.
 struct CalendarTime {
     struct Clock {
         /// The seconds since midnight.
@@ -63,7 +67,7 @@ struct CalendarTime {
     var month: Int64
     var day: Int64
     var clock: Clock?
-    /// East of Greenwich; nil: not said.
+    /// The offset east of UTC, or nil if the text gave none.
     var offsetSeconds: Int64?
 
     var isValid: Bool {

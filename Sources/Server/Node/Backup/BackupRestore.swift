@@ -6,23 +6,26 @@ import RaftAdapter
 import RaftTCP
 import StateMachine
 
-/// Makes the data directory of one founder of a new cluster from a file of `mneme backup`.
+/// Creates the data directory of one initial member of a new cluster from a file written by `mneme backup`.
 ///
-/// The founders restore the same file, each by itself, and come to the same state without a word between them. No node
-/// runs here and no port is opened, so nothing that waits in the backup is sent to webhooks or peers.
+/// Each initial member restores the same file independently, and all reach the same state without communicating. The
+/// restore starts no node and opens no port, so deliveries that are pending in the backup are not sent to webhooks or
+/// peers.
 public struct BackupRestore: Sendable {
+    /// The phase that a restore has reached, for progress reports.
     public enum Step: Sendable {
         case reading(bytes: Int, wholeBytes: Int)
         case opening, comparing, examining
     }
 
+    /// The manifest of the restored backup and a summary of the new node.
     public struct Outcome: Sendable {
         public var manifest: BackupManifest
         public var node: DirectoryRestore.Outcome
     }
 
     private typealias Problem = DirectoryRestore.Problem
-    /// In place of a path, this stands for standard input.
+    /// The source path that selects standard input.
     public static let standardInput = "-"
     private static let pieceBytes = 1 << 20
 
@@ -33,16 +36,17 @@ public struct BackupRestore: Sendable {
     private let nodeID: UInt64
     private let founders: [Founding.Member]
 
-    /// - Parameter flags: directory, number, cluster name, founders and address, as `mneme serve` takes them.
-    /// - Throws: when these contradict each other.
+    /// - Parameter flags: The data directory, node ID, cluster name, initial members and address, as for `mneme serve`.
+    /// - Throws: `ServeConfiguration.Problem` if the flags contradict each other.
     public init(source: String, _ flags: ServeFlags) throws(ServeConfiguration.Problem) {
         try flags.check()
-        guard !flags.dataDirectory.isEmpty else { throw .init("the new directory has no name") }
+        guard !flags.dataDirectory.isEmpty else { throw .init("the path of the new data directory is empty") }
         guard flags.peers.count < 2 || flags.nodeID != nil else {
-            throw .init("--peer names several founders: say by --node-id which of them this directory is for")
+            throw .init(
+                "--peer lists several initial members: use --node-id to select the one that this directory is for")
         }
         guard flags.peers.isEmpty || flags.advertise == nil else {
-            throw .init("--peer says where this node is reached: leave out --advertise")
+            throw .init("--advertise cannot be combined with --peer, which already gives this node's address")
         }
         self.source = source
         target = RestorePlace.trimmed(flags.dataDirectory)
@@ -54,11 +58,12 @@ public struct BackupRestore: Sendable {
 
     private var sourceName: String { source == Self.standardInput ? "standard input" : source }
 
-    /// Blocks until the directory is whole and durable.
-    /// - Throws: `DirectoryRestore.Problem` about the backup or the target. Nothing is left at the target then.
+    /// Restores the backup, blocking until the directory is complete and durable.
+    /// - Throws: `DirectoryRestore.Problem` if the backup or the target is unusable. Nothing is left at the target.
     public func run(progress: (Step) -> Void) throws -> Outcome {
         guard source != Self.standardInput || isatty(STDIN_FILENO) == 0 else {
-            throw Problem(description: "standard input is a terminal: pipe a backup into it, or name the file")
+            throw Problem(
+                description: "standard input is a terminal: pipe a backup into it, or give the path of a backup file")
         }
         let input = source == Self.standardInput ? dup(STDIN_FILENO) : open(source, O_RDONLY | O_CLOEXEC)
         guard input >= 0 else { throw ContentCopy.failure("read", sourceName) }
@@ -96,9 +101,9 @@ public struct BackupRestore: Sendable {
         guard output >= 0 else { throw ContentCopy.failure("create", path) }
         defer { close(output) }
         var decoder = try BackupDecoder()
-        var piece = [UInt8](repeating: 0, count: Self.pieceBytes)
+        var chunk = [UInt8](repeating: 0, count: Self.pieceBytes)
         while true {
-            let count = read(input, &piece, piece.count)
+            let count = read(input, &chunk, chunk.count)
             if count == 0 { return try decoder.finish() }
             guard count > 0 else {
                 guard errno == EINTR || errno == EAGAIN else { throw ContentCopy.failure("read", sourceName) }
@@ -106,7 +111,7 @@ public struct BackupRestore: Sendable {
                 continue
             }
             let isFirst = decoder.manifest == nil
-            let state = try decoder.take(piece[..<count])
+            let state = try decoder.take(chunk[..<count])
             guard let manifest = decoder.manifest, let wholeBytes = decoder.wholeBytes else { continue }
             if isFirst { try requireFitting(manifest, near: path) }
             if let code = Descriptor.write(Array(state), to: output) { throw ContentCopy.failure("write", path, code) }
@@ -114,14 +119,18 @@ public struct BackupRestore: Sendable {
         }
     }
 
-    /// Refuses at the start what would fail after gigabytes.
+    /// Checks the backup's format and the free disk space up front, instead of failing after gigabytes were copied.
     private func requireFitting(_ manifest: BackupManifest, near path: String) throws {
         guard manifest.featureLevel <= FeatureLevel.max,
             manifest.schemaVersion <= MemoryStore.snapshotFormatsRead.upperBound
         else {
             throw Problem(
-                description: "\(sourceName) was made by mneme \(manifest.version) at feature level "
-                    + "\(manifest.featureLevel), and this build follows at most \(FeatureLevel.max): use a newer build")
+                description:
+                    """
+                    \(sourceName) was made by mneme \(manifest.version) at feature level \(manifest.featureLevel), but \
+                    this build supports at most level \(FeatureLevel.max): use a newer build
+                    """
+            )
         }
         let free = NodeStorage.freeBytes(near: path)
         guard free >= manifest.stateBytes else {
@@ -131,36 +140,39 @@ public struct BackupRestore: Sendable {
         }
     }
 
-    /// The manifest's digests were taken from the live database, so this also proves that the copy left out nothing.
+    /// Verifies the restored store against the manifest. The manifest's digests come from the live database, so a match
+    /// also proves that the backup is complete.
     private static func compare(_ store: MemoryStore, _ manifest: BackupManifest) throws {
         let found = try store.read { reader throws(StoreError) in try reader.tableDigests() }
             .map(BackupManifest.Table.init)
         let differing = Set(found).symmetricDifference(manifest.tables).map(\.name)
         if let table = differing.min() {
-            throw BackupError.damaged("its table '\(table)' is not what the node had at index \(manifest.index)")
+            throw BackupError.damaged(
+                "its table '\(table)' differs from the source node's table at index \(manifest.index)")
         }
         let digest = hexadecimal(store.applied().digest)
         guard digest == manifest.digest else {
-            throw BackupError.damaged("its state has the digest \(digest), and its manifest says \(manifest.digest)")
+            throw BackupError.damaged("its state has digest \(digest), but its manifest lists \(manifest.digest)")
         }
     }
 
-    /// What sets the new cluster's name apart. Several founders have to come to the same one, so they take it from what
-    /// they must have in common: whoever restored another backup, or named other founders, is refused as a stranger.
+    /// Returns the suffix that makes the new cluster's name unique. Several initial members must compute the same
+    /// suffix, so they hash the backup's checksum and the member list. A node that restored a different backup or
+    /// listed different members gets a different cluster name and is rejected.
     private func mark(of manifest: BackupManifest) -> UInt64 {
         guard founders.count > 1 else { return UInt64.random(in: .min ... .max) }
         let common = [manifest.stateSHA256] + founders.map { "\($0.id)=\($0.address?.description ?? "")" }
         return SHA256Digest.of(Array(common.joined(separator: " ").utf8)).prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
     }
 
-    /// Tells the state of its new cluster by one more entry, and begins a log behind that entry.
+    /// Applies one more entry, the new cluster's configuration, to the state machine, and starts a new log after it.
     private func found(_ clusterName: String, on machine: MemoryMachine, in work: String) throws {
         let address = founders.first { $0.id == nodeID }?.address
-        let founding = Founding(
+        let bootstrap = Founding(
             isJoining: false, nodeID: nodeID, clusterName: clusterName, address: address, members: founders)
         let incarnation = UInt64.random(in: 1 ... .max)
-        var members = founding.configuration.members
-        // Several founders learn each other's directories from their first leader, whom all of them have to elect.
+        var members = bootstrap.configuration.members
+        // With several initial members, the incarnations come from the first leader, whose election must be unanimous.
         if members.count == 1 { members[0].incarnation = incarnation }
         let applied = machine.appliedPosition()
         let level = try NodeRecovery.configuration(of: applied)?.configuration.featureLevel ?? 0
@@ -169,9 +181,9 @@ public struct BackupRestore: Sendable {
         _ = try machine.apply([CommittedCommand(position: position, kind: .configuration, command: entry.encode())])
         _ = try machine.checkpoint()
 
-        let refounding = ClusterRefounding(of: founding, in: work, segmentBytes: segmentBytes)
+        let forcedCluster = ClusterRefounding(of: bootstrap, in: work, segmentBytes: segmentBytes)
         let disk = try PosixDisk(path: "\(work)/log")
-        try refounding.found(disk: disk, after: position, incarnation: incarnation)
-        try DataDirectory.write(founding, disk: disk)
+        try forcedCluster.found(disk: disk, after: position, incarnation: incarnation)
+        try DataDirectory.write(bootstrap, disk: disk)
     }
 }

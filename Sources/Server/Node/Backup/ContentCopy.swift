@@ -1,9 +1,9 @@
 import Foundation
 import StateMachine
 
-/// Copies a tree of files by what it says: not whose it is, and what its links lead to instead of the links.
+/// Copies the contents of a directory tree. Ownership is not preserved, and symbolic links are followed.
 ///
-/// The copy must hold no link, because whoever uses the copy would write through it into the original.
+/// The copy must contain no links, because writes to the copy would go through them and modify the original.
 enum ContentCopy {
     private struct Identity: Hashable {
         var device: UInt64
@@ -13,8 +13,8 @@ enum ContentCopy {
     private static let databaseName = "state.db"
 
     /// - Parameters:
-    ///   - target: must not exist.
-    ///   - leavesOut: asked for the names directly in `source`.
+    ///   - target: The destination, which must not exist.
+    ///   - excluding: Returns true for names to skip. It is called only for the direct children of `source`.
     /// - Throws: `DirectoryRestore.Problem`, naming the file that could not be read or written.
     static func run(_ source: String, to target: String, leavesOut: (String) -> Bool = { _ in false }) throws {
         try copy(source, to: target, above: [], leavesOut: leavesOut)
@@ -31,7 +31,8 @@ enum ContentCopy {
         case S_IFDIR:
             let identity = Identity(device: UInt64(information.st_dev), number: UInt64(information.st_ino))
             guard !above.contains(identity) else {
-                throw DirectoryRestore.Problem(description: "\(source) is a link to a directory that it is in")
+                throw DirectoryRestore.Problem(
+                    description: "\(source) is a symbolic link to one of its own parent directories")
             }
             let names: [String]
             do { names = try PosixStoreFiles().names(in: source) } catch {
@@ -49,7 +50,7 @@ enum ContentCopy {
         }
     }
 
-    /// Without the source's checksums, a damaged page would get a good one when the copy is opened.
+    /// Copies the page checksums too. Otherwise a corrupt page would get a valid checksum when the copy is opened.
     private static func copyPageSums(in source: String, to target: String) throws {
         do {
             try PosixStoreFiles().copyPageSums(from: "\(source)/\(databaseName)", to: "\(target)/\(databaseName)")
@@ -65,15 +66,15 @@ enum ContentCopy {
         let output = open(target, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard output >= 0 else { throw failure("create", target) }
         defer { close(output) }
-        var piece = [UInt8](repeating: 0, count: pieceBytes)
+        var chunk = [UInt8](repeating: 0, count: pieceBytes)
         while true {
-            let count = read(input, &piece, piece.count)
+            let count = read(input, &chunk, chunk.count)
             if count < 0, errno == EINTR { continue }
             guard count >= 0 else { throw failure("read", source) }
             guard count > 0 else { return }
             var done = 0
             while done < count {
-                let step = piece[done..<count].withUnsafeBytes { write(output, $0.baseAddress, $0.count) }
+                let step = chunk[done..<count].withUnsafeBytes { write(output, $0.baseAddress, $0.count) }
                 if step < 0, errno == EINTR { continue }
                 guard step > 0 else { throw failure("write", target) }
                 done += step
@@ -81,7 +82,7 @@ enum ContentCopy {
         }
     }
 
-    static func failure(_ doing: String, _ path: String, _ number: Int32 = errno) -> DirectoryRestore.Problem {
-        DirectoryRestore.Problem(description: "cannot \(doing) \(path): \(String(cString: strerror(number)))")
+    static func failure(_ action: String, _ path: String, _ number: Int32 = errno) -> DirectoryRestore.Problem {
+        DirectoryRestore.Problem(description: "cannot \(action) \(path): \(String(cString: strerror(number)))")
     }
 }

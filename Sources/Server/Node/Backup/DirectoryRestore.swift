@@ -4,16 +4,16 @@ import RaftAdapter
 import RaftTCP
 import StateMachine
 
-/// Founds a new cluster of one node from the data directory, or a copy of it, of a node of any cluster.
+/// Creates a new single-node cluster from any node's data directory, or from a copy of one.
 ///
-/// A restore never changes the source or writes over a directory that holds something. The new cluster gets a name of
-/// its own, so that it cannot be taken for another.
+/// A restore never modifies the source and never overwrites a non-empty directory. The new cluster gets a unique name,
+/// so that it cannot be mistaken for another cluster.
 public struct DirectoryRestore {
     public var source: String
     public var target: String
-    /// Of the new cluster, before what makes it unique is added; nil: as the old one was called.
+    /// The new cluster's name, to which a unique suffix is added. Nil reuses the old cluster's name.
     public var name: String?
-    /// Where other nodes will reach this one; nil: where they reached the source.
+    /// The address at which other nodes will reach this node. Nil reuses the source node's address.
     public var address: PeerAddress?
     public var segmentBytes = 64 << 20
 
@@ -24,18 +24,20 @@ public struct DirectoryRestore {
         self.address = address
     }
 
+    /// A summary of the restored node.
     public struct Outcome: Hashable, Sendable {
         public var clusterName: String
         public var nodeID: UInt64
-        /// Through which index of the old log everything is there.
+        /// The last index of the old log that the restored state includes.
         public var lastIndex: UInt64
         public var memories: Int
-        /// Of these, the ones whose lives have ended already.
+        /// The number of restored memories that have already expired.
         public var expired: Int
         /// Addresses of the stores that the old cluster federated with.
         public var peers: [String]
     }
 
+    /// The reason that a restore failed.
     public struct Problem: Error, Sendable, CustomStringConvertible {
         public var description: String
     }
@@ -43,10 +45,11 @@ public struct DirectoryRestore {
     private static let nodeID: UInt64 = 1
     private var files: FileManager { .default }
 
-    /// - Throws: what is wrong with the source or the target. Nothing is left at the target then.
+    /// Builds the new data directory at `target`.
+    /// - Throws: An error that says why the source or the target is unusable. Nothing is left at the target.
     public func run() throws -> Outcome {
         try check()
-        // No node may start on it, and change it, while it is copied.
+        // Lock the source, so that no node can start on it and modify it during the copy.
         let hold = try DirectoryHold(path: "\(source)/log")
         defer { withExtendedLifetime(hold) {} }
         return try RestorePlace(target: target).fill(build) { error, work in
@@ -54,7 +57,7 @@ public struct DirectoryRestore {
         }
     }
 
-    /// People know the source and the target, not what is between them.
+    /// Describes `error`, replacing the temporary directory's path with the source or target path that the user gave.
     private func reason(_ error: any Error, work: String) -> String {
         let text = UnusableCopy.text(error) ?? "\(error)"
         let isOfTarget = error is Problem || UnusableCopy.isWantOfRoom(text)
@@ -67,20 +70,25 @@ public struct DirectoryRestore {
             guard files.fileExists(atPath: "\(source)/\(part)", isDirectory: &isDirectory), isDirectory.boolValue else {
                 throw Problem(
                     description:
-                        "\(source) is not the data directory of a node: \(part)/ is missing in it. Both log/ and "
-                        + "store/ are needed, copied at one time while the node was stopped")
+                        """
+                        \(source) is not the data directory of a node: \(part)/ is missing. Both log/ and store/ are \
+                        required, and they must be copied together while the node is stopped
+                        """
+                )
             }
         }
-        guard !target.isEmpty else { throw Problem(description: "the new directory has no name") }
+        guard !target.isEmpty else { throw Problem(description: "the path of the new data directory is empty") }
         try RestorePlace.requireFree(target)
-        // Of a path that does not exist yet, where it will be.
-        var above = target
-        while above != ".", !files.fileExists(atPath: above) { above = RestorePlace.parent(of: above) }
-        let place = Self.resolved(above)
+        // The target may not exist yet, so resolve its nearest existing ancestor.
+        var ancestor = target
+        while ancestor != ".", !files.fileExists(atPath: ancestor) { ancestor = RestorePlace.parent(of: ancestor) }
+        let location = Self.resolved(ancestor)
         for part in ["", "/log", "/store"] {
             let read = Self.resolved(source + part)
-            guard place != read, !place.hasPrefix("\(read)/") else {
-                throw Problem(description: "\(target) is in \(source), which is only read; name a directory elsewhere")
+            guard location != read, !location.hasPrefix("\(read)/") else {
+                throw Problem(
+                    description:
+                        "\(target) is inside \(source), which a restore must not modify; choose a directory outside it")
             }
         }
     }
@@ -94,28 +102,28 @@ public struct DirectoryRestore {
         let clusterName = Self.uniqueName(
             from: name ?? old?.clusterName ?? ServeFlags.clusterNameDefault, random: UInt64.random(in: .min ... .max))
         let address = address ?? old?.address
-        let founding = Founding(
+        let bootstrap = Founding(
             isJoining: false, nodeID: Self.nodeID, clusterName: clusterName, address: address,
             members: [Founding.Member(id: Self.nodeID, address: address)])
-        let refounding = ClusterRefounding(of: founding, in: work, segmentBytes: segmentBytes)
+        let forcedCluster = ClusterRefounding(of: bootstrap, in: work, segmentBytes: segmentBytes)
         let incarnation = UInt64.random(in: 1 ... .max)
-        let (position, summary) = try settle(refounding, incarnation, in: work)
+        let (position, summary) = try settle(forcedCluster, incarnation, in: work)
         try files.removeItem(atPath: "\(work)/log")
         let disk = try PosixDisk(path: "\(work)/log")
-        try refounding.found(disk: disk, after: position, incarnation: incarnation)
-        try DataDirectory.write(founding, disk: disk)
+        try forcedCluster.found(disk: disk, after: position, incarnation: incarnation)
+        try DataDirectory.write(bootstrap, disk: disk)
         return Outcome(
             clusterName: clusterName, nodeID: Self.nodeID, lastIndex: position.index.previous.rawValue,
             memories: summary.all, expired: summary.expired, peers: summary.peers)
     }
 
     private func settle(
-        _ refounding: ClusterRefounding, _ incarnation: UInt64, in work: String
+        _ forcedCluster: ClusterRefounding, _ incarnation: UInt64, in work: String
     ) throws -> (LogPosition, Summary) {
         let store = try MemoryStore.open(directory: "\(work)/store", options: StoreOptions())
         defer { store.close() }
         let disk = try PosixDisk(path: "\(work)/log")
-        let position = try refounding.settle(
+        let position = try forcedCluster.settle(
             disk: disk, machine: MemoryMachine(store: store), incarnation: incarnation)
         if let problem = try store.problems().first {
             throw Problem(description: "the database is damaged: \(problem). \(UnusableCopy.wayOut)")
@@ -134,27 +142,27 @@ public struct DirectoryRestore {
         }
     }
 
-    /// - Returns: how the source came to its cluster; nil when it does not say.
+    /// - Returns: The source's bootstrap record, or nil if it has none.
     private func copy(to work: String) throws -> Founding? {
         try ContentCopy.run("\(source)/store", to: "\(work)/store")
-        // Neither the lock nor files that were only prepared.
+        // Skip the lock file and temporary files.
         try ContentCopy.run("\(source)/log", to: "\(work)/log") { name in
             name == PosixDisk.lockName || name.hasSuffix(".tmp") || name.hasSuffix(".new")
         }
         return try DataDirectory.founding(at: work, nodeID: Self.nodeID)
     }
 
-    /// Clusters are told apart by their names, so a new one gets a name that no other has: the nodes of the old cluster and
-    /// of the new refuse each other, whoever dials whom.
+    /// Appends a random suffix to `name`. Clusters are identified by name, so nodes of the old and the new cluster
+    /// reject each other's connections in both directions.
     static func uniqueName(from name: String, random: UInt64) -> String {
         let digits = String(random, radix: 16)
-        let mark = String(repeating: "0", count: markCharacters - digits.count) + digits
+        let suffix = String(repeating: "0", count: markCharacters - digits.count) + digits
         var base = baseName(of: name)
         while base.utf8.count > ServeFlags.clusterNameBytesMax - markCharacters - 1 { base.removeLast() }
-        return "\(base).\(mark)"
+        return "\(base).\(suffix)"
     }
 
-    /// The name without the mark that an earlier restore added.
+    /// Returns `name` without the suffix that an earlier restore added.
     static func baseName(of name: String) -> String {
         guard let dot = name.lastIndex(of: "."), name[dot...].count == markCharacters + 1,
             name[dot...].dropFirst().allSatisfy({ $0.isHexDigit && !$0.isUppercase })
@@ -165,11 +173,11 @@ public struct DirectoryRestore {
 }
 
 extension ClusterRefounding {
-    /// For the node of `founding`, whose data directory is built in `work`.
-    init(of founding: Founding, in work: String, segmentBytes: Int) {
+    /// Configures a forced new cluster for the node of `bootstrap`, whose data directory is being built in `work`.
+    init(of bootstrap: Founding, in work: String, segmentBytes: Int) {
         self.init(
-            clusterID: ServeConfiguration.clusterIDBytes(of: founding.clusterName),
-            member: RaftCoreMember(id: NodeID(founding.nodeID), address: founding.address.map { "\($0)" } ?? ""),
+            clusterID: ServeConfiguration.clusterIDBytes(of: bootstrap.clusterName),
+            member: RaftCoreMember(id: NodeID(bootstrap.nodeID), address: bootstrap.address.map { "\($0)" } ?? ""),
             logOptions: NodeStorage.foundingOptions(in: work, segmentBytesMax: segmentBytes),
             commandBytesMax: NodeOptions().commandBytesMax, featureLevelMax: FeatureLevel.max)
     }

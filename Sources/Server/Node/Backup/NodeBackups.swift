@@ -6,12 +6,12 @@ import Operations
 import Raft
 import Synchronization
 
-/// Makes the copies that this node hands out as backups, one at a time.
+/// Creates the backups that this node serves, one at a time.
 ///
-/// A copy is a snapshot, as a follower would get it. It goes to the node's disk first, so that SQLite's write-ahead file
-/// grows only while that disk is written, however slowly the client reads.
+/// A backup is a snapshot like the one a follower receives. It is written to the node's disk first, so SQLite's
+/// write-ahead log grows only during that local write, however slowly the client downloads.
 final class NodeBackups: BackupSource {
-    /// One state, held twice: to be copied, and to have its tables digested where they live.
+    /// Two read handles on the same state: one writes the snapshot, the other digests the live tables.
     private struct Moment: Sendable {
         var applied: AppliedState
         var reader: PinnedRead?
@@ -23,7 +23,7 @@ final class NodeBackups: BackupSource {
     private let facts: NodeFacts
     private let logger: Logger
     private let isBusy = Atomic(false)
-    /// The copy under way has failed, usually at once and for want of room, so its digests are of no use.
+    /// Set when the current snapshot fails, usually at once on a full disk, so that the digest computation can stop.
     private let hasFailed = Atomic(false)
 
     init(store: MemoryStore, applyLane: any Lane, facts: NodeFacts, logger: Logger) {
@@ -49,13 +49,13 @@ final class NodeBackups: BackupSource {
         }
         guard let made else {
             isBusy.store(false, ordering: .releasing)
-            throw .overloaded(reason: "too many large answers are under way")
+            throw .overloaded(reason: "too many large responses are in progress")
         }
-        logger.info("a backup of index \(made.manifest.index) is handed out, \(made.manifest.stateBytes) bytes")
+        logger.info("serving a backup at index \(made.manifest.index), \(made.manifest.stateBytes) bytes")
         return made
     }
 
-    /// - Returns: nil when no further state can be held now.
+    /// - Returns: Nil if the store cannot pin another read at the moment.
     private func makeCopy(for client: (any WaitingClient)?) async throws(StoreError) -> Copy? {
         var manifest = BackupManifest()
         manifest.createdSeconds = facts.clock.wallNanoseconds() / Timestamp.nanosecondsPerSecond
@@ -64,7 +64,7 @@ final class NodeBackups: BackupSource {
                 .get()
         else { return nil }
         manifest.featureLevel = Int(try Self.featureLevel(of: moment.applied))
-        // Side by side, because the write-ahead file grows until both have ended.
+        // Snapshot and digests run concurrently, because the write-ahead log grows until both have finished.
         let copy = moment.copy
         hasFailed.store(false, ordering: .relaxed)
         async let copied = Self.aside { [self] () throws(StoreError) -> StoreSnapshot in
@@ -83,16 +83,19 @@ final class NodeBackups: BackupSource {
             _ = await Self.aside { [store] in store.discardSnapshot(path: snapshot.path) }
             throw error
         }
-        (manifest.clusterName, manifest.nodeID) = (facts.clusterName, facts.nodeID)
-        (manifest.index, manifest.term) = (snapshot.index, snapshot.term)
+        manifest.clusterName = facts.clusterName
+        manifest.nodeID = facts.nodeID
+        manifest.index = snapshot.index
+        manifest.term = snapshot.term
         manifest.digest = hexadecimal(moment.applied.digest)
         manifest.version = Offer.productVersion
         manifest.schemaVersion = Int(snapshot.format)
-        (manifest.stateBytes, manifest.stateSHA256) = (Int(snapshot.sizeBytes), hexadecimal(snapshot.sha256))
+        manifest.stateBytes = Int(snapshot.sizeBytes)
+        manifest.stateSHA256 = hexadecimal(snapshot.sha256)
         return Copy(manifest: manifest, path: snapshot.path, owner: self)
     }
 
-    /// That of the cluster, which a restore takes over. It may be above what the store has tables for.
+    /// Returns the cluster's feature level, which a restore inherits. It can be higher than the store's schema level.
     private static func featureLevel(of applied: AppliedState) throws(StoreError) -> UInt16 {
         guard let stored = applied.configuration else { return 0 }
         do throws(ConfigurationDecodingError) { return try Configuration.decode(stored.bytes).featureLevel } catch {
@@ -100,9 +103,9 @@ final class NodeBackups: BackupSource {
         }
     }
 
-    /// Apply lane only: no entry can come between these steps there.
+    /// Pins the current state. Must run on the apply queue, so that no entry is applied between these steps.
     private func pin() throws(StoreError) -> Moment? {
-        // No reader is idle while a transaction is open, and under steady writes one nearly always is.
+        // `readIfIdle` fails while a write transaction is open, which is nearly always the case under steady writes.
         if store.hasOpenTransaction { try store.endTransaction() }
         guard case let reader?? = try store.readIfIdle({ reader throws(StoreError) in try reader.pin() }) else {
             return nil
@@ -112,7 +115,7 @@ final class NodeBackups: BackupSource {
             copy: try store.prepareSnapshot())
     }
 
-    /// For work that waits for the disk, which an event loop must not.
+    /// Runs blocking disk work on a global dispatch queue, to keep it off the event loops.
     private static func aside<Value: Sendable>(
         _ work: @escaping @Sendable () throws(StoreError) -> Value
     ) async -> Result<Value, StoreError> {
@@ -125,7 +128,8 @@ final class NodeBackups: BackupSource {
         await withCheckedContinuation { done in submit { done.resume(returning: Result(catching: work)) } }
     }
 
-    /// The file goes with the last reference, however the answer ends. After a crash the next start removes it.
+    /// A snapshot file that is deleted with the last reference, whether or not the download succeeded. After a crash,
+    /// the next start deletes it.
     private final class Copy: StateCopy {
         let manifest: BackupManifest
         private let path: String
@@ -145,10 +149,10 @@ final class NodeBackups: BackupSource {
         }
 
         func read(atBytes offset: Int, count: Int) async throws(ServiceError) -> [UInt8] {
-            let piece = await NodeBackups.aside { [self] () throws(StoreError) in
+            let chunk = await NodeBackups.aside { [self] () throws(StoreError) in
                 try owner.store.readSnapshot(path: path, atBytes: UInt64(offset), count: count)
             }
-            return try piece.mapError { ServiceError.storage("\($0)") }.get()
+            return try chunk.mapError { ServiceError.storage("\($0)") }.get()
         }
     }
 }

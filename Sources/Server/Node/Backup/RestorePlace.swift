@@ -1,29 +1,30 @@
 import Foundation
 import StateMachine
 
-/// Where `mneme restore` builds a data directory until it is whole: in the target when that exists, which may be a
-/// mount point or all that one may write to, else in a directory beside it that is renamed.
+/// The staging directory in which `mneme restore` builds a data directory before moving it into place.
 ///
-/// The restore holds a lock on the directory that it works in. It removes only what a restore made, because a directory
-/// with a `log/` may be a node's.
+/// If the target exists, staging happens inside it, because it may be a mount point or the only writable location.
+/// Otherwise staging happens in a sibling directory that is renamed at the end. The restore locks the staging
+/// directory. It removes only files that a restore created, because a directory with a `log/` may belong to a node.
 final class RestorePlace {
-    /// While it is there and no log beside it, the restore is under way or was cut short.
+    /// If this subdirectory exists without a `log/` next to it, a restore is running or was interrupted.
     private static let workName = "restoring"
-    /// The log comes last: a directory that has one is valid.
+    /// The log is moved last, because a directory that has a log counts as valid.
     private static let parts = ["store", "log"]
-    /// What a new file system has in its root.
+    /// The entry in the root of a newly created file system.
     private static let ofFileSystem = "lost+found"
 
     let target: String
     let work: String
-    /// What is built moves here: the target if it exists, else a directory beside it that gets its name in the end.
+    /// The destination of the finished parts: the target if it exists, otherwise a sibling that is renamed to the
+    /// target.
     private let home: String
     private let descriptor: Int32
-    /// Paths, in order.
+    /// The paths that were already moved into place, in order.
     private var moved: [String] = []
     private static var files: PosixStoreFiles { PosixStoreFiles() }
 
-    /// Makes the directory to work in, empty. What a restore that was cut short left in its place is removed.
+    /// Creates an empty staging directory, removing any leftovers of an interrupted restore.
     /// - Throws: `DirectoryRestore.Problem` naming the target.
     init(target: String) throws {
         let home = try Self.requireFree(target) ? target : Self.beside(target)
@@ -37,22 +38,23 @@ final class RestorePlace {
                 try FileManager.default.createDirectory(
                     atPath: home, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o750])
             } catch {
-                throw Problem(description: "cannot make \(home): \(error.localizedDescription)")
+                throw Problem(description: "cannot create \(home): \(error.localizedDescription)")
             }
         }
         let isNew = mkdir(work, 0o750) == 0
         guard isNew || errno == EEXIST else { throw ContentCopy.failure("create", work) }
         descriptor = try Self.lock(work, target: target)
         do {
-            // Looked at now that nobody else can be at work: another restore may have ended meanwhile.
+            // Check again while holding the lock: another restore may have finished in the meantime.
             try Self.requireFree(home)
             guard try Set(Self.files.names(in: work)).isSubset(of: Self.parts) else {
-                throw Problem(description: "\(work) is in the way: it holds what no restore made")
+                throw Problem(
+                    description: "\(work) already exists and contains files that were not created by a restore")
             }
         } catch {
             if isNew {
                 rmdir(work)
-                // Only if it is empty, as the system sees to.
+                // `rmdir` removes the directory only if it is empty.
                 if home != target { rmdir(home) }
             }
             throw error
@@ -65,14 +67,15 @@ final class RestorePlace {
 
     private typealias Problem = DirectoryRestore.Problem
 
-    /// - Returns: whether there is a directory at `target`, with nothing in it but what a restore left that was cut short.
+    /// Throws unless `target` is missing, empty, or contains only the leftovers of an interrupted restore.
+    /// - Returns: Whether a directory exists at `target`.
     @discardableResult
     static func requireFree(_ target: String) throws -> Bool {
         var information = stat()
         guard stat(target, &information) == 0 else {
             guard errno == ENOENT else { throw ContentCopy.failure("use", target) }
             guard lstat(target, &information) != 0 else {
-                throw Problem(description: "\(target) is a link that leads nowhere")
+                throw Problem(description: "\(target) is a dangling symbolic link")
             }
             return false
         }
@@ -82,32 +85,35 @@ final class RestorePlace {
         var names = Set(try files.names(in: target))
         names.remove(ofFileSystem)
         if names.remove(workName) != nil, !names.contains("log"), try files.exists("\(target)/\(workName)/log") {
-            // Cut short between the two moves.
+            // A restore was interrupted after moving `store/` and before moving `log/`.
             names.remove("store")
         }
         guard names.isEmpty else {
-            throw Problem(description: "\(target) is not empty; name a directory that is empty or does not exist yet")
+            throw Problem(description: "\(target) is not empty; choose a directory that is empty or does not exist yet")
         }
         return true
     }
 
-    /// What keeps a node from starting at `directory`; nil when no restore was cut short there.
+    /// Returns a start-up error message if a restore into `directory` was interrupted, otherwise nil.
     static func unfinished(_ directory: String) -> String? {
         let files = FileManager.default
-        // A node that began empty here would pass for the restored one, and would be in the way of the next restore.
+        // A node that started empty here would be mistaken for the restored one, and would block the next restore.
         let homes: [String] = [directory, beside(directory)]
         guard !files.fileExists(atPath: "\(directory)/log"),
             let home = homes.first(where: { files.fileExists(atPath: "\($0)/\(workName)") })
         else { return nil }
-        return "\(home) holds what a mneme restore left that has not come to its end: run the same mneme restore "
-            + "again, which begins anew, or remove what is in that directory"
+        return
+            """
+            \(home) contains files from an unfinished mneme restore: run the same mneme restore again, which starts \
+            over, or delete the contents of that directory
+            """
     }
 
-    /// Where a target is built that does not exist yet.
+    /// The sibling directory that is used when the target does not exist yet.
     private static func beside(_ target: String) -> String { "\(trimmed(target)).restoring" }
 
-    /// Has `build` fill the directory to work in, and moves the result to its place. After a failure nothing is left.
-    /// - Parameter explaining: puts a failure into words; it is also given the directory that was worked in.
+    /// Calls `build` to fill the staging directory, then moves the result into place. A failure removes everything.
+    /// - Parameter explaining: Returns the message for a failure, given the error and the staging directory's path.
     func fill<Result>(_ build: (String) throws -> Result, explaining: (any Error, String) -> String) throws -> Result {
         do {
             let result = try build(work)
@@ -115,12 +121,12 @@ final class RestorePlace {
             return result
         } catch {
             var reason = explaining(error, work)
-            do { try abandon() } catch { reason += ". What was begun could not be removed: \(error)" }
+            do { try abandon() } catch { reason += ". The partial restore could not be removed: \(error)" }
             throw Problem(description: reason)
         }
     }
 
-    /// Moves what was built to its place, durably.
+    /// Moves the finished parts into place and syncs them to disk.
     func finish() throws {
         try Self.sync(work)
         for part in Self.parts {
@@ -135,14 +141,14 @@ final class RestorePlace {
         try Self.files.syncDirectory(Self.parent(of: target))
     }
 
-    /// Removes all that was made here.
+    /// Removes everything that this restore created.
     func abandon() throws {
         for path in moved.reversed() { try Self.remove(path) }
         try Self.remove(work)
         if home != target { try Self.files.removeEmptyDirectory(home) }
     }
 
-    /// Without slashes at the end, which shells add: names are made from it.
+    /// Removes trailing slashes, which shell completion adds, so that sibling names can be derived from the path.
     static func trimmed(_ path: String) -> String {
         var path = path
         while path.utf8.count > 1, path.utf8.last == UInt8(ascii: "/") { path.removeLast() }
@@ -161,12 +167,12 @@ final class RestorePlace {
         guard descriptor >= 0 else { throw ContentCopy.failure("use", work) }
         var held = stat()
         var there = stat()
-        // Whoever had it before may have moved it to its place meanwhile.
+        // Compare inodes, because the previous lock holder may have moved the directory in the meantime.
         guard flock(descriptor, LOCK_EX | LOCK_NB) == 0, fstat(descriptor, &held) == 0, lstat(work, &there) == 0,
             held.st_ino == there.st_ino
         else {
             close(descriptor)
-            throw Problem(description: "another mneme restore is at work on \(target)")
+            throw Problem(description: "another mneme restore is already running on \(target)")
         }
         return descriptor
     }

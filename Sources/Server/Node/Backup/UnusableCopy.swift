@@ -2,14 +2,14 @@ import Foundation
 import Raft
 import StateMachine
 
-/// Says what is wrong with a copy that cannot be restored, and what else there is. What a node says of the same faults
-/// sends people to its peers, and whoever restores has none.
+/// Error messages for a copy of a data directory that cannot be restored.
 ///
-/// A full disk must not be blamed on the copy.
+/// A node's own messages for the same faults advise recovering from peers, which a restore cannot do. A full disk must
+/// not be reported as a fault of the copy.
 enum UnusableCopy {
-    static let wayOut = "Use another copy: one of another moment, or of another node"
+    static let wayOut = "Use a copy from a different time or from another node"
 
-    /// - Returns: nil when the copy is not to blame, or the error says enough by itself.
+    /// - Returns: Nil if the copy is not at fault, or if the error's own description is sufficient.
     static func text(_ error: any Error) -> String? {
         switch error {
         case let error as NodeRecoveryError: text(error)
@@ -19,7 +19,7 @@ enum UnusableCopy {
         }
     }
 
-    /// Only the target is written to, whatever file the error was met at.
+    /// Whether `text` describes a full disk. That is always the target's disk, because a restore writes nowhere else.
     static func isWantOfRoom(_ text: String) -> Bool {
         [ENOSPC, EDQUOT].contains { text.contains(String(cString: strerror($0))) }
             || text.contains("disk is full") || text.contains("no room for")
@@ -30,17 +30,25 @@ enum UnusableCopy {
         case .log(let error):
             text(error)
         case .logBehindState(let last, let applied):
-            "log/ ends at index \(last.rawValue), but store/ has everything up to index \(applied.rawValue): they are not "
-                + "of one moment, and store/ is the newer part. \(fitting("log/", to: "store/"))"
+            """
+            log/ ends at index \(last.rawValue), but store/ has everything up to index \(applied.rawValue): they were \
+            copied at different times, and store/ is newer. \(fitting("log/", to: "store/"))
+            """
         case .gap(let first, let applied):
-            "store/ ends at index \(applied.rawValue), but log/ begins at index \(first.rawValue): they are not of one "
-                + "moment, log/ is the newer part, and what was between them is in neither. "
-                + fitting("store/", to: "log/")
+            """
+            store/ ends at index \(applied.rawValue), but log/ begins at index \(first.rawValue): they were copied at \
+            different times, log/ is newer, and the entries in between are missing. \(fitting("store/", to: "log/"))
+            """
         case .termMismatch(let applied, let term):
-            "at index \(applied.index.rawValue) log/ and store/ hold different writes: they are of different nodes or "
-                + "moments, and \(term > applied.term ? "log/" : "store/") is the newer part. \(wayOut)"
+            """
+            log/ and store/ hold different writes at index \(applied.index.rawValue): they were copied from different \
+            nodes or at different times, and \(term > applied.term ? "log/" : "store/") is newer. \(wayOut)
+            """
         case .configuration(let index, let problem):
-            "store/ holds the cluster configuration of index \(index.rawValue), which cannot be used: \(problem). \(wayOut)"
+            """
+            store/ holds the cluster configuration of index \(index.rawValue), which cannot be used: \(problem). \
+            \(wayOut)
+            """
         }
     }
 
@@ -51,12 +59,14 @@ enum UnusableCopy {
     private static func text(_ error: LogError) -> String? {
         switch error {
         case .corrupt(let file, let offset, let index, let reason):
-            "log file \(file) is corrupt at byte \(offset)\(index.map { ", log index \($0.rawValue)" } ?? ""): \(reason). "
-                + wayOut
+            """
+            log file \(file) is corrupt at byte \(offset)\(index.map { ", log index \($0.rawValue)" } ?? ""): \
+            \(reason). \(wayOut)
+            """
         case .missing:
-            "there is no log in log/, though store/ is not empty. \(wayOut)"
+            "log/ contains no log, but store/ is not empty. \(wayOut)"
         case .identityMismatch:
-            "\(error): the files in log/ are of different nodes. \(wayOut)"
+            "\(error): the files in log/ come from different nodes. \(wayOut)"
         default:
             nil
         }

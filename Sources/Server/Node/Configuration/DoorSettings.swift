@@ -3,9 +3,10 @@ import NIOCore
 import Operations
 import Raft
 
-/// What the flags of a node say about callers, and what the node says at its start about being open.
+/// Builds the auth options from the flags of `mneme serve`, and checks at start-up whether authentication is required.
 extension DoorOptions {
-    /// - Parameter syncFrom: IP addresses, and fingerprints as an allowlist has them.
+    /// Creates the options from the values of the API key flags, `--require-keys` and `--sync-from`.
+    /// - Parameter syncFrom: IP addresses, and certificate fingerprints in the format of the mTLS allowlist.
     public init(sharedKey: String?, requiresKeys: Bool, syncFrom: [String]) throws(ServeConfiguration.Problem) {
         self.init()
         sharedKeyHash = sharedKey.map { SHA256Digest.of(Array($0.utf8)) }
@@ -18,7 +19,11 @@ extension DoorOptions {
                 peerAddresses.insert(address)
             } else {
                 throw .init(
-                    "--sync-from '\(peer)' is neither an IP address without a port nor the SHA-256 of a certificate")
+                    """
+                    --sync-from '\(peer)' is neither an IP address without a port nor a certificate's SHA-256 \
+                    fingerprint
+                    """
+                )
             }
         }
     }
@@ -31,7 +36,7 @@ extension DoorOptions {
         do { return try SocketAddress(ipAddress: address, port: 0).ipAddress } catch { return nil }
     }
 
-    /// Where the devices cannot be listed, only loopback counts as this machine.
+    /// Returns the addresses of the network interfaces. If they cannot be listed, only loopback counts as local.
     private static func deviceAddresses() -> [String] {
         do { return try System.enumerateDevices().compactMap { $0.address?.ipAddress } } catch { return [] }
     }
@@ -50,20 +55,27 @@ extension ServeConfiguration {
         guard store.keyRing().mode != .required, door.sharedKeyHash == nil else { return }
         guard door.requiresKeys else {
             if doorOptions.isExposed {
-                logger.warning("this node listens on \(host) and is open: \(DoorOptions.warning)")
+                logger.warning("this node listens on \(host) without authentication: \(DoorOptions.warning)")
             }
             return
         }
         let applied = store.applied().index
-        // The keys may be in what this node has yet to apply or to be sent. Its door is shut meanwhile.
+        // The keys may be in entries that this node has not applied or received yet. Until then it requires a key.
         if started.recovered.lastIndex.rawValue > applied || (founding.isJoining && applied == 0) {
             return logger.warning(
-                "--require-keys: this node knows of no required keys yet, and serves nobody without one")
+                """
+                --require-keys: this node has not seen the cluster require API keys yet; requests without a key are \
+                refused
+                """
+            )
         }
         throw Problem(
-            "--require-keys: this node would be open. Give it --api-key-file, or start it on loopback without this flag "
-                + "and run 'mneme keys create --agent NAME --may admin' (or, if there are keys, 'mneme keys require'). "
-                + "If the cluster was closed while this node was down, such a start is enough for it to catch up",
+            """
+            --require-keys: this node would be open to unauthenticated callers. Pass --api-key-file, or start it on \
+            loopback without this flag and run 'mneme keys create --agent NAME --may admin' (or 'mneme keys require' \
+            if keys exist). If keys became required while this node was down, one such start is enough for it to catch \
+            up
+            """,
             isUsage: false)
     }
 }

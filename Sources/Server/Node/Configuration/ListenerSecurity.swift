@@ -1,25 +1,26 @@
 import TLS
 
-/// With what a node proves who it is, and whom it lets in: the files that the command line names.
+/// The TLS settings from the command line: this node's certificate files and the rules for accepting clients.
 ///
-/// The flags are checked against each other, but no file is read before the node starts. A key is kept only as long as
-/// it takes to hand it to OpenSSL.
+/// The flags are checked against each other, but no file is read before the node starts. A private key stays in memory
+/// only until it is handed to OpenSSL.
 public struct ListenerSecurity: Sendable, Equatable {
+    /// The value of `--allow-plain`: which callers may still connect without TLS.
     public enum PlainCallers: String, Sendable, CaseIterable { case nodes, clients, all }
 
-    /// What clients are shown.
+    /// The certificate that is presented to clients.
     public var certificateFile: String
     public var keyFile: String
     public var allowlistFile: String?
-    /// nil: the nodes speak no TLS with each other.
+    /// The files for TLS between nodes, or nil if nodes connect without TLS.
     var nodeFiles: CertificateFiles?
     var requiresClientCertificate: Bool
     var allowsPlainNodes: Bool
     var allowsPlainClients: Bool
 
-    /// - Returns: nil when no flag was given: both ports are then plain.
+    /// - Returns: Nil if no TLS flag was given, in which case both ports are unencrypted.
     init?(_ flags: ServeFlags) throws(ServeConfiguration.Problem) {
-        if flags.certificates == "" { throw .init("--certs must name a directory") }
+        if flags.certificates == "" { throw .init("--certs must be the path of a directory") }
         nodeFiles = flags.certificates.map(CertificateFiles.init)
         allowlistFile = flags.mtlsAllowlist
         requiresClientCertificate = flags.requiresClientCertificate
@@ -28,7 +29,7 @@ public struct ListenerSecurity: Sendable, Equatable {
         if requiresClientCertificate, nodeFiles == nil { throw .init("--require-client-cert requires --certs") }
         if allowsPlainClients, requiresClientCertificate || flags.mtlsAllowlist != nil {
             throw .init(
-                "clients without TLS would get past --mtls-allowlist and --require-client-cert: use --allow-plain nodes"
+                "clients without TLS would bypass --mtls-allowlist and --require-client-cert: use --allow-plain nodes"
             )
         }
         switch (flags.tlsCertificate, flags.tlsKey, nodeFiles) {
@@ -55,7 +56,7 @@ public struct ListenerSecurity: Sendable, Equatable {
         files += (nodeFiles?.all ?? []).filter { $0 != certificateFile && $0 != keyFile }
         if let allowlistFile { files.append(allowlistFile) }
         return try WatchedContext(files: files) { () throws(TLSError) in
-            // Files that the port for nodes refuses must not be taken by the port for clients.
+            // The client port must not accept files that the Raft port rejects.
             if let nodeFiles { _ = try TLSContext.node(nodeFiles, number: node, cluster: cluster) }
             var allowlist: CertificateAllowlist?
             if let allowlistFile { allowlist = try CertificateAllowlist(file: allowlistFile) }

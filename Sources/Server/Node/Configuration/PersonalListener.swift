@@ -4,7 +4,7 @@ import Logging
 import NIOCore
 import Synchronization
 
-/// What makes a node a person's own: it listens on a Unix socket only, gives way when asked, and ends when nobody uses it.
+/// The Unix socket listener of a personal node. It stops the node on request, or after a period without use.
 public final class PersonalListener: Sendable {
     private static let interval = Duration.milliseconds(250)
     private static let yearSeconds: Int64 = 365 * 86_400
@@ -15,9 +15,10 @@ public final class PersonalListener: Sendable {
     private let generation: Int
     private let state = Mutex((lastUse: ContinuousClock.now, isAskedToEnd: false, socket: ino_t?.none))
 
-    /// The process must hold the directory's lock and have the directory as its working directory. The socket is bound by
-    /// its bare name, which is short enough wherever the directory is.
-    /// - Parameter idleTime: nil is for a server, which stays and also listens on its port.
+    /// Creates the listener. The process must hold the lock on `directory` and use it as its working directory. The
+    /// socket is bound by its relative name, so a long directory path cannot exceed the limit for socket paths.
+    /// - Parameter idleTime: How long the node may be unused before it stops. Nil is for a server, which has no idle
+    ///   timeout and also listens on its TCP port.
     public init(directory: String, socketName: String, idleTime: Duration?, generation: Int) {
         self.directory = directory
         self.socketName = socketName
@@ -32,8 +33,9 @@ public final class PersonalListener: Sendable {
     ) -> HTTPServer {
         var options = options
         options.socketPath = socketName
-        // The open connection of a quiet agent is what keeps the node.
-        (options.idleTimeoutSeconds, options.headTimeoutSeconds) = (Self.yearSeconds, Self.yearSeconds)
+        // An open connection keeps the node running even if its agent is idle, so connections must not time out.
+        options.idleTimeoutSeconds = Self.yearSeconds
+        options.headTimeoutSeconds = Self.yearSeconds
         unlink(socketName)
         return HTTPServer(
             host: directory + "/" + socketName, port: 0, options: options, eventLoopGroup: loops, logger: logger,
@@ -49,11 +51,12 @@ public final class PersonalListener: Sendable {
             })
     }
 
-    /// Tells the node when to end. A client that connects just then is closed unanswered, and starts the next node.
-    /// - Parameter vectorCount: the node stays while this changes, or what it took in last would never get its vectors.
+    /// Stops the node when it is idle, is asked to stop, or loses its socket. A client that connects at that moment is
+    /// disconnected without a response and starts a new node.
+    /// - Parameter vectorCount: The node keeps running while this changes, so that the latest memories get embedded.
     func watch(_ http: HTTPServer, _ ending: EndSignal, vectorCount: @Sendable () -> Int) async {
-        let places = [directory, directory + "/data", directory + "/data/log/lock"]
-        let inodes = [Self.inode(".")] + places.dropFirst().map(Self.inode)
+        let paths = [directory, directory + "/data", directory + "/data/log/lock"]
+        let inodes = [Self.inode(".")] + paths.dropFirst().map(Self.inode)
         var lastCount = vectorCount()
         while true {
             let isUsed: Bool
@@ -63,8 +66,8 @@ public final class PersonalListener: Sendable {
             } catch {
                 return
             }
-            // An orderly stop writes by path, which may by now be the directory of another node.
-            if places.map(Self.inode) != inodes {
+            // A graceful shutdown writes files by path, and the path may now be another node's directory.
+            if paths.map(Self.inode) != inodes {
                 ending.stopAtOnce("the data in \(directory) was removed or replaced")
             }
             let count = vectorCount()

@@ -5,27 +5,27 @@ import Raft
 import RaftTCP
 import StateMachine
 
-/// Everything `mneme serve` was told, checked before anything is opened.
+/// The validated settings of `mneme serve`.
 ///
-/// The flags are checked against each other and against what the directory was founded with. The checks neither write
-/// to the disk nor touch the network.
+/// The flags are checked against each other and against the data directory's bootstrap record, before anything is
+/// opened. The checks neither write to disk nor use the network.
 public struct ServeConfiguration: Sendable {
     public var dataDirectory: String
     public var host: String
     public var port: Int
-    /// Who this node is and with whom it begins.
+    /// This node's identity and the members that it starts with.
     public var founding: Founding
-    /// Whether the command line named the founders, so that they can be compared with what the cluster knows.
+    /// Whether `--peer` was given, in which case its members are compared with the cluster's configuration.
     public var peersWereNamed: Bool
-    /// Where this node listens for the others; nil for a cluster of one that nobody can join.
+    /// The address of the Raft listener, or nil for a single-node cluster that cannot be joined.
     public var listen: PeerAddress?
-    /// Where it listens instead if the advertised host turns out to be none of this machine's.
+    /// The host to listen on if the advertised host is not an address of this machine, as behind NAT.
     var translatedHost: String?
-    /// nil: the HTTP listener speaks plain HTTP.
+    /// The TLS settings, or nil if the HTTP listener uses plain HTTP.
     public var security: ListenerSecurity?
     var browserRule: BrowserRule
     var transportOptions = TCPOptions()
-    /// With this the node listens on a Unix socket, and on `host` and `port` only if the listener says so.
+    /// If set, the node listens on a Unix socket. It also listens on `host` and `port` unless `isOnlyListener` is true.
     public var personal: PersonalListener?
     public var leaseReads = false
     public var tickMilliseconds: UInt64 = 10
@@ -34,28 +34,29 @@ public struct ServeConfiguration: Sendable {
     public var segmentBytes: Int = 64 << 20
     public var checkpointBytes: Int = 64 << 20
     public var compactionKeepEntries: Int = 20_000
-    /// Pause between two collections of what has expired.
+    /// The interval between garbage collections of expired memories.
     public var collectSeconds: Int64 = 1_800
     public var timeToLive = TimeToLive()
-    /// Whether what expires or is forgotten goes to the archive.
+    /// Whether expired and forgotten memories are moved to the archive.
     public var archivesOnCollect = true
     /// Archived memories older than this many days are purged; nil keeps them.
     public var archiveDaysMax: Int64?
-    /// What computes vectors for recall by meaning.
+    /// The embedding model for semantic recall.
     public var model = ModelChoice.usual
     public var reranker = RerankerChoice()
-    /// Stores of v0.6.3 beside this cluster; nil: none.
+    /// The options for federation with v0.6.3 peers, or nil if there are none.
     public var federation: FederationOptions?
-    /// What `https` peers are shown, and whom they are trusted by.
+    /// The client certificate presented to `https` peers, and the CA that verifies them.
     public var peerCertificates = PeerCertificates()
     public var door = DoorOptions()
 
     public var nodeID: UInt64 { founding.nodeID }
     public var clusterName: String { founding.clusterName }
 
+    /// A configuration error that prevents the node from starting.
     public struct Problem: Error, Sendable, CustomStringConvertible {
         public var description: String
-        /// Whether the command line is at fault by itself, whatever the directory holds.
+        /// Whether the command line is invalid on its own, regardless of the data directory's contents.
         public var isUsage: Bool
         public init(_ description: String, isUsage: Bool = true) {
             self.description = description
@@ -64,9 +65,9 @@ public struct ServeConfiguration: Sendable {
     }
 
     /// - Parameters:
-    ///   - flags: what the command line says.
-    ///   - founding: how this node came to its cluster, from its directory or from the cluster it just joined; nil for a
-    ///     directory that is to be founded.
+    ///   - flags: The command-line flags.
+    ///   - bootstrap: The record from the data directory or from the cluster that this node just joined. Nil bootstraps
+    ///     a new cluster.
     public init(flags: ServeFlags, founding found: Founding?) throws(Problem) {
         try flags.check()
         dataDirectory = flags.dataDirectory
@@ -87,13 +88,14 @@ public struct ServeConfiguration: Sendable {
             throw Problem("--raft-host needs --raft-port or --peer")
         }
         founding.address = own ?? listen
-        // A founder that is alone is reached where it listens, so that others can join it.
+        // A sole initial member advertises its listen address, so that other nodes can join it.
         if !founding.isJoining, founding.members.count == 1 { founding.members[0].address = founding.address }
         self.founding = founding
     }
 
-    /// Two different ports show an address translation, which ends at `--host`. That is not taken where it would open
-    /// the port on all networks, or hide it on loopback: command lines that rely on the advertised host go on working.
+    /// Chooses the host for the Raft listener. Different advertised and listen ports imply NAT, so the node listens on
+    /// `--host`. It keeps the advertised host if `--host` is a wildcard or loopback address, which would expose or hide
+    /// the port and break command lines that rely on the advertised host.
     private static func listenHost(_ flags: ServeFlags, dialled: PeerAddress) -> String {
         if let host = flags.raftHost { return ServeFlags.bare(host) }
         guard flags.advertise != nil, let port = flags.raftPort, port != dialled.port else { return dialled.host }
@@ -112,8 +114,11 @@ public struct ServeConfiguration: Sendable {
         }
         guard flags.advertise == nil else {
             throw Problem(
-                "--advertise goes with --join, or with a directory whose node was given a new address; a founder is where "
-                    + "--peer or --raft-port says")
+                """
+                --advertise requires --join, or an existing data directory whose node has a new address; an initial \
+                member takes its address from --peer or --raft-port
+                """
+            )
         }
         let nodeID = flags.nodeID ?? 1
         return Founding(
@@ -121,20 +126,23 @@ public struct ServeConfiguration: Sendable {
             address: nil, members: members ?? [Founding.Member(id: nodeID, address: nil)])
     }
 
-    /// A directory that says who it is cannot be told to be somebody else.
+    /// Rejects flags that contradict the node ID or cluster name recorded in the data directory.
     private static func check(_ flags: ServeFlags, _ found: Founding) throws(Problem) {
         let name = flags.clusterName ?? found.clusterName
         let id = flags.nodeID ?? found.nodeID
         guard found.clusterName.isEmpty || name == found.clusterName, id == found.nodeID else {
             throw Problem(
-                "--data-dir \(flags.dataDirectory) belongs to node \(found.nodeID) of cluster '\(found.clusterName)', "
-                    + "but --node-id and --cluster-id say node \(id) of '\(name)'; a directory is never another node's",
+                """
+                --data-dir \(flags.dataDirectory) belongs to node \(found.nodeID) of cluster '\(found.clusterName)', \
+                but --node-id and --cluster-id specify node \(id) of '\(name)'; a data directory cannot be reused for \
+                another node
+                """,
                 isUsage: false)
         }
     }
 
-    /// How the directory came to its cluster; nil when there is none yet.
-    /// - Throws: `Problem` when it cannot be read or trusted.
+    /// Reads the data directory's bootstrap record. Returns nil if there is none yet.
+    /// - Throws: `Problem` if the record is unreadable or corrupt, or if a restore into the directory is unfinished.
     public static func founding(of flags: ServeFlags) throws(Problem) -> Founding? {
         do {
             return try DataDirectory.founding(at: flags.dataDirectory, nodeID: flags.nodeID ?? 1)
@@ -143,7 +151,7 @@ public struct ServeConfiguration: Sendable {
         }
     }
 
-    /// The cluster's name as the 16 bytes that log, wire and snapshots carry.
+    /// The 16-byte cluster ID used in the log, the wire protocol and snapshots: a hash of the cluster name.
     var clusterIDBytes: [UInt8] { Self.clusterIDBytes(of: clusterName) }
     static func clusterIDBytes(of name: String) -> [UInt8] {
         Array(SHA256Digest.of(Array("mneme cluster \(name)".utf8)).prefix(16))

@@ -2,9 +2,10 @@ import HTTPServer
 import RaftTCP
 import TLS
 
-/// What the flags about connections mean.
+/// Interprets the flags for TLS and network connections.
 extension ServeFlags {
-    /// A new node that is given no number takes the one in its certificate.
+    /// Sets `nodeID` from the node's certificate, if `--node-id` was not given and the certificate names exactly one
+    /// node.
     public mutating func takeNumberOfCertificate() throws(ServeConfiguration.Problem) {
         guard nodeID == nil, let files = try ListenerSecurity(self)?.nodeFiles else { return }
         do throws(TLSError) {
@@ -15,7 +16,8 @@ extension ServeFlags {
         }
     }
 
-    /// A number is never given out twice, so a node must find out that its files will not do before it asks to join.
+    /// Validates the certificate files before the node asks to join. Node IDs are never reused, so a failure after
+    /// joining would waste one.
     public func checkCertificates(joining cluster: String) throws {
         guard let security = try ListenerSecurity(self), let files = security.nodeFiles else { return }
         let number = try nodeID ?? CertificateFacts(file: files.certificate).nodes(in: cluster).first ?? 1
@@ -24,10 +26,10 @@ extension ServeFlags {
 
     func browserRule() throws(Problem) -> BrowserRule {
         var rule = BrowserRule()
-        // Whoever listens on a name owns it.
+        // A host name that the node listens on is trusted as its own.
         if host.contains(where: \.isLetter) { rule.allow(host) }
         for name in allowedHosts where !rule.allow(name) {
-            throw Problem("--allow-host '\(name)' is not one host name or address; give the flag once for each")
+            throw Problem("--allow-host '\(name)' is not a single host name or address; repeat the flag for each one")
         }
         return rule
     }

@@ -1,13 +1,13 @@
 import Raft
 import RaftTCP
 
-/// What the command line of `mneme serve` says about who this node is; nil where it says nothing.
+/// The flags of `mneme serve` that identify this node and configure its listeners. Omitted flags are nil.
 ///
-/// Each flag is checked by itself here. `ServeConfiguration` compares them with what a directory holds.
+/// This type validates the flags on their own. `ServeConfiguration` compares them with the data directory.
 public struct ServeFlags: Sendable {
     public static let clusterNameDefault = "mneme"
     static let clusterNameBytesMax = 64
-    /// Founders; more can be added to a cluster later.
+    /// The maximum number of initial members. More members can be added later.
     static let foundersMax = 9
 
     public var dataDirectory: String
@@ -15,24 +15,25 @@ public struct ServeFlags: Sendable {
     public var port: Int
     public var nodeID: UInt64?
     public var clusterName: String?
-    /// `ID=HOST:PORT` of every founder including this node; empty for a cluster of one, or when the directory knows.
+    /// `ID=HOST:PORT` of every initial member, including this node. Empty for a single-node cluster, or if the data
+    /// directory already records the members.
     public var peers: [String]
     public var raftPort: Int?
-    /// Where this node listens for the others, if not where they dial it.
+    /// The host that the Raft listener binds to, if it differs from the one that other nodes dial.
     public var raftHost: String?
-    /// `HOST:PORT` where the other nodes reach this one; only for a node that joins.
+    /// The `HOST:PORT` at which other nodes reach this one. Only for a node that joins or whose address changed.
     public var advertise: String?
-    /// PEM files for the HTTP listener, and the list of the clients that it lets in.
+    /// The PEM files for the HTTP listener, and the allowlist of client certificates.
     public var tlsCertificate: String?
     public var tlsKey: String?
     public var mtlsAllowlist: String?
-    /// The directory with this node's authority, certificate and key, for both ports.
+    /// The directory with the CA certificate and this node's certificate and key, used for both ports.
     public var certificates: String?
     public var plainCallers: ListenerSecurity.PlainCallers?
     public var requiresClientCertificate = false
-    /// Names that browsers may use.
+    /// Host names under which browsers may access this node.
     public var allowedHosts: [String] = []
-    /// `HOST:PORT=HOST:PORT`: where a peer is known, and where this node dials it instead.
+    /// Dial overrides, each `HOST:PORT=HOST:PORT`: a peer's advertised address, then the address to dial instead.
     public var detours: [String] = []
 
     public init(
@@ -51,7 +52,7 @@ public struct ServeFlags: Sendable {
 
     typealias Problem = ServeConfiguration.Problem
 
-    /// An IPv6 address may be given in brackets, as it is printed.
+    /// Removes the brackets around an IPv6 address.
     static func bare(_ host: String) -> String {
         host.hasPrefix("[") && host.hasSuffix("]") ? String(host.dropFirst().dropLast()) : host
     }
@@ -65,7 +66,7 @@ public struct ServeFlags: Sendable {
                         + "(got \(clusterName.utf8.count))")
             }
             guard clusterName.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7f }) else {
-                throw Problem("--cluster-id must not have control characters")
+                throw Problem("--cluster-id must not contain control characters")
             }
         }
         guard (0...65_535).contains(port) else { throw Problem("--port must be 0 to 65535 (got \(port))") }
@@ -76,21 +77,21 @@ public struct ServeFlags: Sendable {
         _ = try browserRule()
     }
 
-    /// The founders, ascending; nil when none is named.
+    /// The initial members from `--peer`, sorted by ID, or nil if the flag was not given.
     func members() throws(Problem) -> [Founding.Member]? {
         guard !peers.isEmpty else { return nil }
         var members: [Founding.Member] = []
         for peer in peers { members.append(try Self.member(peer)) }
         members.sort { $0.id < $1.id }
         for (left, right) in zip(members, members.dropFirst()) where left.id == right.id {
-            throw Problem("--peer names node \(left.id) twice")
+            throw Problem("--peer lists node \(left.id) twice")
         }
         let own = nodeID ?? 1
         guard members.contains(where: { $0.id == own }) else {
-            throw Problem("--peer must also name this node: add --peer \(own)=HOST:PORT")
+            throw Problem("--peer must also list this node: add --peer \(own)=HOST:PORT")
         }
         guard members.count <= ServeFlags.foundersMax else {
-            throw Problem("at most \(ServeFlags.foundersMax) members found a cluster (got \(members.count))")
+            throw Problem("a cluster can have at most \(ServeFlags.foundersMax) initial members (got \(members.count))")
         }
         return members
     }
@@ -114,42 +115,46 @@ public struct ServeFlags: Sendable {
         }
     }
 
-    /// Where the others will reach a node that joins: what the cluster is told once and keeps.
+    /// The address that a joining node registers with the cluster, at which the other nodes will reach it.
     public func joinAddress() throws(ServeConfiguration.Problem) -> String {
         try check()
         guard peers.isEmpty else {
-            throw Problem("--peer founds a cluster and --join enters one: give one of them")
+            throw Problem(
+                "--peer and --join cannot be combined: --peer creates a new cluster, and --join joins an existing one")
         }
         if let address = try advertisedAddress() { return "\(address)" }
         guard let raftPort, raftPort > 0 else {
             throw Problem(
-                "--join needs --raft-port PORT (with the host of --host) or --advertise HOST:PORT: the other nodes "
-                    + "must know for good where this one is reached")
+                """
+                --join needs --raft-port PORT (with the host of --host) or --advertise HOST:PORT: the other nodes need \
+                a fixed address for this node
+                """
+            )
         }
         return "\(PeerAddress(host: Self.bare(raftHost ?? host), port: raftPort))"
     }
 
-    /// What a node writes down that a cluster has just taken in.
-    /// - Parameter seeds: members of that cluster with the addresses of their Raft listeners.
+    /// Returns the bootstrap record for a node that has just been added to a cluster.
+    /// - Parameter seeds: The members of that cluster, with the addresses of their Raft listeners.
     public func joined(
         nodeID: UInt64, clusterName name: String, identity: UInt64 = 0, address: String,
         seeds: [(id: UInt64, address: String)]
     ) throws(ServeConfiguration.Problem) -> Founding {
         guard clusterName == nil || clusterName == name else {
-            throw Problem("--join leads to cluster '\(name)', but --cluster-id says '\(clusterName ?? "")'")
+            throw Problem("--join points to cluster '\(name)', but --cluster-id is '\(clusterName ?? "")'")
         }
         do throws(PeerAddressError) {
             var members: [Founding.Member] = []
             for seed in seeds where !seed.address.isEmpty && seed.id != nodeID {
                 members.append(Founding.Member(id: seed.id, address: try PeerAddress(parsing: seed.address)))
             }
-            var founding = Founding(
+            var bootstrap = Founding(
                 isJoining: true, nodeID: nodeID, clusterName: name, address: try PeerAddress(parsing: address),
                 members: members)
-            founding.identity = identity
-            return founding
+            bootstrap.identity = identity
+            return bootstrap
         } catch {
-            throw Problem("the cluster named a member that cannot be reached: \(error)", isUsage: false)
+            throw Problem("the cluster returned an invalid member address: \(error)", isUsage: false)
         }
     }
 }

@@ -5,13 +5,13 @@ import Raft
 /// A personal node often runs for less than one probation, so the wait has to continue across restarts.
 struct ClockProbation: Equatable, Sendable {
     static let nanoseconds: Int64 = 600 * 1_000_000_000
-    /// A longer downtime may as well be a wrong clock.
+    /// A longer apparent downtime could equally be caused by a wrong clock.
     private static let downtimeNanosecondsMax: Int64 = 7 * 86_400 * 1_000_000_000
     private static let fileName = "clock-probation"
 
     /// The store's agreed time. A newer agreement makes this record obsolete.
     var agreed: Int64
-    /// The wall clock when `remainingNanoseconds` were left.
+    /// The wall-clock time at which `remainingNanoseconds` was measured.
     var wall: Int64
     var remainingNanoseconds: UInt64
 
@@ -20,7 +20,7 @@ struct ClockProbation: Equatable, Sendable {
         guard !follows(wall, agreed) else { return 0 }
         guard let saved, saved.agreed == agreed else { return UInt64(nanoseconds) }
         let remaining = min(saved.remainingNanoseconds, UInt64(nanoseconds))
-        // After another long downtime only the time that the node ran counts. A clock that went back starts over.
+        // After another long downtime, only the node's uptime counts. If the clock went back, the probation restarts.
         guard follows(wall, saved.wall) else { return wall > saved.wall ? remaining : UInt64(nanoseconds) }
         return remaining - min(remaining, UInt64(clamping: wall.subtractingSaturated(saved.wall)))
     }
@@ -31,7 +31,7 @@ struct ClockProbation: Equatable, Sendable {
             || (0...downtimeNanosecondsMax).contains(wall.subtractingSaturated(earlier))
     }
 
-    /// A file that cannot be read counts as missing, which only makes the probation start over.
+    /// Reads the saved probation. An unreadable file counts as missing, which only restarts the probation.
     static func read(from disk: any Disk) -> ClockProbation? {
         do {
             guard let words = try MarkFile.read(fileName, disk: disk), words.count == 3 else { return nil }

@@ -2,21 +2,23 @@ import Raft
 import StateMachine
 import Synchronization
 
-/// The wall clock of this node, corrected by the time that the nodes of its cluster agree on.
+/// This node's wall clock, corrected to the time that the cluster has agreed on.
 ///
-/// Only a comparison that this node requested itself corrects it, because any other may be old by the time it is applied
-/// here. A clock that jumps is on probation for a while. This type does no I/O; `ClockKeeper` drives it.
+/// Only a clock comparison that this node requested corrects the clock, because another node's comparison may be stale
+/// by the time it is applied here. After the wall clock jumps, it is on probation (distrusted) for a while. This type
+/// does no I/O; `ClockSyncJob` drives it.
 final class ClusterClock: Clock {
     private static let second: UInt64 = 1_000_000_000
-    /// A clock that is no further off is used as it is. A comparison that takes longer is not used.
+    /// A clock within this distance of the agreed time is not corrected. A comparison that takes longer is discarded.
     private static let toleranceNanoseconds = 10 * second
     private static let intervalNanoseconds = 300 * second
-    /// The first pause after a comparison without agreement. It doubles up to the interval.
+    /// The initial backoff after a comparison without agreement. It doubles up to `intervalNanoseconds`.
     private static let backoffNanoseconds = 4 * second
-    /// Writes wait for a comparison when the last one is older. Apply trusts times up to twice as far ahead.
+    /// If the last clock comparison is older than this, writes wait for a new one. The state machine accepts timestamps
+    /// up to twice this far ahead of the agreed time.
     private static let outdatedNanoseconds = 1_800 * second
 
-    /// An agreed time, and the steady clock's reading at that moment.
+    /// An agreed time, and the monotonic clock's reading at that moment.
     private struct Anchor {
         var agreed: Int64
         var monotonic: UInt64
@@ -25,13 +27,13 @@ final class ClusterClock: Clock {
             Timestamp.difference(agreed, Int64(clamping: monotonic) - Int64(clamping: now))
         }
     }
-    /// All moments are readings of the steady clock.
+    /// The mutable state. All instants in it are readings of the monotonic clock.
     private struct State {
         var anchor: Anchor?
-        /// This node's open request, and a moment before it was proposed.
+        /// This node's pending comparison request, and an instant just before it was proposed.
         var request: (round: UInt64, began: UInt64)?
         var lastAgreedRound: UInt64 = 0
-        /// Wall clock minus steady clock, at the last check.
+        /// The wall clock minus the monotonic clock at the last check.
         var offset: Int64
         var probationEnd: UInt64
         /// The wall clock has jumped since `anchor` was set.
@@ -42,14 +44,14 @@ final class ClusterClock: Clock {
         var backoff = ClusterClock.backoffNanoseconds
     }
     private let base: any Clock
-    /// The time that was agreed on before this process began. It is a lower bound during probation: a machine without a
-    /// clock battery starts in the past, and what it stored then would expire at once.
+    /// The time that was agreed on before this process started. It is a lower bound during probation: a machine without
+    /// a clock battery boots with a time in the past, and memories stored with that time would expire at once.
     private let previous: Anchor?
     private let state: Mutex<State>
 
     /// - Parameters:
-    ///   - last: the time that was agreed on before this process began; nil: none.
-    ///   - probation: the probation that an earlier process saved.
+    ///   - last: The time that was agreed on before this process started, if any.
+    ///   - probation: The probation that an earlier process saved.
     init(base: any Clock, last: Int64?, probation: ClockProbation? = nil) {
         let (own, now) = Self.read(base)
         self.base = base
@@ -78,21 +80,22 @@ final class ClusterClock: Clock {
         return max(own, previous.time(at: now))
     }
 
-    /// The time from which a TTL is counted. After a jump that no majority has ruled on, either clock may be the right one,
-    /// and a TTL counted from the earlier one could be over already.
+    /// The time from which a TTL is counted. After a clock jump that no majority has checked yet, either the local or
+    /// the corrected time may be right. The later one is used, because a TTL counted from the earlier one could already
+    /// have expired.
     func ttlStartNanoseconds() -> Int64 {
         state.withLock { $0.hasJumped } ? max(base.wallNanoseconds(), wallNanoseconds()) : wallNanoseconds()
     }
 
-    /// How far the own clock is from the cluster's; 0 while nothing was agreed on.
+    /// The local wall clock minus the cluster time. Zero while no correction applies.
     var errorNanoseconds: Int64 { base.wallNanoseconds().subtractingSaturated(wallNanoseconds()) }
 
-    /// The age of the last agreement that this node requested; nil: none since this process began.
+    /// The age of the last agreement that this node requested, or nil if there was none since this process started.
     var agreementAgeNanoseconds: UInt64? {
         state.withLock { $0.anchor }.map { base.monotonicNanoseconds() - $0.monotonic }
     }
 
-    /// The running probation, as it is saved; nil while this node trusts its clock.
+    /// Returns the current probation in the form that is saved to disk, or nil if this node trusts its clock.
     /// - Parameter agreed: the store's agreed time.
     func probation(agreed: Int64) -> ClockProbation? {
         let (own, now) = checkForJump()
@@ -102,7 +105,7 @@ final class ClusterClock: Clock {
 
     // MARK: Comparisons
 
-    /// This node's answer to a comparison; nil during probation.
+    /// Returns the local time to report in a clock comparison, or nil during probation.
     func answer() -> Int64? {
         let (own, now) = checkForJump()
         return state.withLock { now < $0.probationEnd ? nil : own }
@@ -119,11 +122,11 @@ final class ClusterClock: Clock {
         return state.withLock { now >= $0.nextRequest }
     }
 
-    /// Whether the last request is still without an agreement.
+    /// Whether this node's last comparison request has not led to an agreement yet.
     var awaitsAgreement: Bool { state.withLock { $0.request != nil } }
 
-    /// Call before a request is proposed. It schedules the next one, in case this one leads to nothing.
-    /// - Returns: the value for `noteRequest`.
+    /// Call this before proposing a comparison request. It schedules a retry in case the request reaches no agreement.
+    /// - Returns: The start time to pass to `recordRequest`.
     func beginComparison() -> UInt64 {
         let now = checkForJump().monotonic
         state.withLock { state in
@@ -146,7 +149,8 @@ final class ClusterClock: Clock {
         let now = base.monotonicNanoseconds()
         state.withLock { state in
             defer { state.lastAgreedRound = max(state.lastAgreedRound, time.agreedRound) }
-            // Every answer to this round, or to a later one that replaced it, was read between `began` and now.
+            // Every time reported for this round, or for a later one that replaced it, was read between `began` and
+            // now.
             if let request = state.request, time.agreedRound >= request.round {
                 state.request = nil
                 guard now >= request.began, now - request.began <= Self.toleranceNanoseconds else { return }
@@ -162,7 +166,8 @@ final class ClusterClock: Clock {
         }
     }
 
-    /// Starts a probation if the wall clock has moved against the steady one since the last call.
+    /// Reads both clocks, and starts a probation if the wall clock jumped relative to the monotonic clock since the
+    /// last call.
     private func checkForJump() -> (wall: Int64, monotonic: UInt64) {
         state.withLock { state in
             let (own, now) = Self.read(base)

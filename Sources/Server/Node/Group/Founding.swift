@@ -2,33 +2,34 @@ import Raft
 import RaftTCP
 import StateMachine
 
-/// How a data directory came to its cluster: as one of its founders, or by being added to it later.
+/// Records how a node entered its cluster: as an initial member, or by joining later.
 ///
-/// A node starts from the file `members` until it knows a replicated configuration; afterwards only its own address in
-/// the file counts. Later changes are recorded in the log alone, so that membership does not have two sources
-/// (catalogue bug 30).
+/// The record is stored in the file `members`. A node uses it until it has a replicated configuration; after that, only
+/// the node's own address in the file matters. Later membership changes are recorded only in the log, so that
+/// membership has a single source of truth (catalogue bug 30).
 public struct Founding: Hashable, Sendable {
+    /// An initial member, or an existing member through which a joining node finds the cluster.
     public struct Member: Hashable, Sendable {
         public var id: UInt64
-        /// host:port of its Raft listener; nil for a node that is a cluster of its own.
+        /// The address of the member's Raft listener, or nil for a single-node cluster without one.
         public var address: PeerAddress?
         public init(id: UInt64, address: PeerAddress?) {
             self.id = id
             self.address = address
         }
     }
-    /// False: this node is one of `members`, with whom the cluster began. True: the cluster took this node in; `members`
-    /// are where it finds the cluster, and it knows no configuration before the leader tells it one.
+    /// If false, `members` are the cluster's initial members, including this node. If true, this node was added later:
+    /// `members` are only seed addresses, and the node has no configuration until the leader sends one.
     public var isJoining: Bool
     public var nodeID: UInt64
-    /// Empty: written by a version that did not record it.
+    /// Empty if the file was written by a version that did not record the name.
     public var clusterName: String
-    /// The identity of the cluster that took this node in, by which it knows its leader before it has a log. It is zero
-    /// for a founder, and where the cluster had none yet.
+    /// The identity of the cluster that this node joined, used to recognise the leader before the node has a log. Zero
+    /// for an initial member, or if the cluster had no identity yet.
     public var identity: UInt64 = 0
-    /// Where the others reach this node.
+    /// The address at which other nodes reach this node.
     public var address: PeerAddress?
-    /// Ascending by id.
+    /// The members, sorted by ID.
     public var members: [Member]
 
     public init(isJoining: Bool, nodeID: UInt64, clusterName: String, address: PeerAddress?, members: [Member]) {
@@ -39,29 +40,30 @@ public struct Founding: Hashable, Sendable {
         self.members = members.sorted { $0.id < $1.id }
     }
 
+    /// The error for a corrupt `members` file.
     public struct Problem: Error, Hashable, Sendable, CustomStringConvertible {
         public var description: String
     }
 
-    /// This node is reached at another address from now on.
+    /// Changes this node's address.
     mutating func move(to new: PeerAddress) {
         address = new
-        for place in members.indices where members[place].id == nodeID { members[place].address = new }
+        for index in members.indices where members[index].id == nodeID { members[index].address = new }
     }
 
-    /// Where this node is, as far as it knows.
+    /// This node's address: its entry in `members` if that has one, otherwise `address`.
     var ownAddress: PeerAddress? { members.first { $0.id == nodeID }?.address ?? address }
 
-    /// What consensus begins with when nothing is replicated yet.
+    /// The Raft configuration to start with while none has been replicated.
     var configuration: Configuration {
         guard !isJoining else { return .none }
-        let founders = members.map { member in
+        let initialMembers = members.map { member in
             RaftCoreMember(id: NodeID(member.id), address: member.address.map { "\($0)" } ?? "")
         }
-        return Configuration(members: founders, voters: founders.map(\.id))
+        return Configuration(members: initialMembers, voters: initialMembers.map(\.id))
     }
 
-    /// The others, for a node that knows no configuration, or one that does not name all of them.
+    /// The other members' addresses, used while the node has no configuration or one that omits some of them.
     var seeds: [NodeID: PeerAddress] {
         var seeds: [NodeID: PeerAddress] = [:]
         for member in members where member.id != nodeID { seeds[NodeID(member.id)] = member.address }
@@ -69,17 +71,18 @@ public struct Founding: Hashable, Sendable {
     }
 }
 
-/// A member as the replicated configuration has it, beside `Founding.Member`.
+/// A member of the replicated Raft configuration. The alias distinguishes it from `BootstrapRecord.Member`.
 typealias RaftCoreMember = Raft.Member
 
-// MARK: the file
+// MARK: File format
 
 extension Founding {
     static let fileName = "members"
     private static let heading = "mneme members 2"
     private static let checksumBytes = 8
 
-    /// Lines of words: what each is for stands in front. The last one guards the others against a disk that changes them.
+    /// Encodes the record as text, one keyword and its value per line. The last line is a checksum that detects
+    /// corruption.
     func encoded() -> [UInt8] {
         var lines = [
             Founding.heading, isJoining ? "joining" : "founding", "cluster \(clusterName)", "node \(nodeID)",
@@ -98,12 +101,12 @@ extension Founding {
     }
 
     /// - Parameters:
-    ///   - path: for messages.
-    ///   - nodeID: who this node is, for a file that does not say so.
+    ///   - path: The file's path, for error messages.
+    ///   - nodeID: This node's ID, used for the first file format, which does not record it.
     /// - Throws: `Problem` naming the file.
     static func decode(_ bytes: [UInt8], path: String, nodeID: UInt64) throws(Problem) -> Founding {
         func damaged(_ reason: String) -> Problem {
-            Problem(description: "\(path) is damaged: \(reason). Put back the file, or join as a new node")
+            Problem(description: "\(path) is damaged: \(reason). Restore the file, or join as a new node")
         }
         let text = String(decoding: bytes, as: UTF8.self)
         var lines = text.split(separator: "\n", omittingEmptySubsequences: true)
@@ -135,12 +138,12 @@ extension Founding {
             default: throw damaged("'\(line)'")
             }
         }
-        guard found.nodeID > 0 else { throw damaged("it does not say which node this is") }
-        guard !found.members.isEmpty else { throw damaged("it names no member") }
+        guard found.nodeID > 0 else { throw damaged("it has no node ID") }
+        guard !found.members.isEmpty else { throw damaged("it lists no members") }
         return found
     }
 
-    /// The first version had one line with the ids of the founders; their addresses stood on the command line only.
+    /// Decodes the first file format: one line with the IDs of the initial members. Their addresses were not stored.
     private static func decodeFirstVersion(
         _ line: Substring, count: Int, nodeID: UInt64, _ damaged: (String) -> Problem
     ) throws(Problem) -> Founding {

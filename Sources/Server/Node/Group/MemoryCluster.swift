@@ -3,10 +3,10 @@ import RaftTCP
 import Service
 import StateMachine
 
-/// Joins log and store: the one place where a command of the store becomes a proposal of consensus.
+/// The `MemoryService` of a running node. It is the only place where client commands become Raft proposals.
 ///
-/// This `MemoryService` answers a write only after this node has applied it. It retries only what was refused before
-/// any append, because a write whose outcome is unknown could take effect twice (catalogue bug 70).
+/// A write returns only after this node has applied it. A proposal is retried only if it was refused before being
+/// appended to the log, because retrying a write with an unknown outcome could apply it twice (catalogue bug 70).
 final class MemoryCluster: MemoryService {
     private let node: RaftNode
     private let store: MemoryStore
@@ -15,11 +15,12 @@ final class MemoryCluster: MemoryService {
     let facts: NodeFacts
     private let stateAge = StateAge()
 
-    /// A pause between two tries of something that was refused because no leader was known.
+    /// The delay before retrying a request that was refused because no leader was known.
     private static let retryNanoseconds: UInt64 = 20_000_000
-    /// How long a request waits for an election before it is answered 503.
+    /// How long a request waits for an election before it fails with status 503.
     private static let leaderWaitNanoseconds: UInt64 = 3_000_000_000
-    /// How long a stale read with a bound waits for a majority; it asked for speed.
+    /// How long a stale read with an age limit waits for a quorum. It is short because the caller asked for low
+    /// latency.
     private static let staleWaitNanoseconds: UInt64 = 1_000_000_000
 
     init(node: RaftNode, store: MemoryStore, readers: ReadScheduler, facts: NodeFacts) {
@@ -40,9 +41,9 @@ final class MemoryCluster: MemoryService {
         let level = envelope.terms == nil ? envelope.command.featureLevel : envelope.featureLevel
         try await waitForLevel(level, until: deadline)
         var envelope = envelope
-        // Below that level it decides nothing, so that an older member need not read it.
+        // Below this feature level the caller has no effect, and omitting it lets older members decode the entry.
         if store.featureLevel() < FeatureLevel.changes { envelope.caller = nil }
-        // What every node will have to decode is decoded here first: an entry that does not decode stops them all.
+        // Check that the command decodes before proposing it: an undecodable entry would stop every node.
         let command = CommandCodec.encode(envelope)
         do throws(CodecError) { _ = try CommandCodec.decode(command) } catch { throw .invalid(reason: "\(error)") }
         guard command.count <= facts.commandBytesMax else {
@@ -57,7 +58,8 @@ final class MemoryCluster: MemoryService {
             case .applied(let index, let outcome):
                 return Committed(outcome: try decode(outcome), index: index.rawValue)
             case .unknown:
-                throw .outcomeUnknown(reason: "not seen committed within \(timeoutMilliseconds) ms")
+                throw .outcomeUnknown(
+                    reason: "the write was not confirmed as committed within \(timeoutMilliseconds) ms")
             case .refused(.overloaded):
                 throw .overloaded(reason: "too many writes are waiting for the log")
             case .refused(.tooLarge):
@@ -68,9 +70,9 @@ final class MemoryCluster: MemoryService {
                 throw .overloaded(reason: withoutRoom())
             case .refused(.changeUnderWay), .refused(.invalidChange), .refused(.notCaughtUp),
                 .refused(.quorumUnreachable), .refused(.leasesOff):
-                throw .unavailable(reason: "the cluster refused the write with a reason that is not one of writes")
+                throw .unavailable(reason: "the cluster refused the write for an unexpected reason")
             case .refused(.noLeader), .refused(.notLeader), .refused(.transferring):
-                // In a cancelled task no pause takes any time: trying on would only spin.
+                // A cancelled task does not sleep, so further retries would busy-loop.
                 guard facts.clock.monotonicNanoseconds() + Self.retryNanoseconds < giveUp, !Task.isCancelled else {
                     throw .unavailable(reason: withoutLeader())
                 }
@@ -81,16 +83,22 @@ final class MemoryCluster: MemoryService {
 
     private func withoutRoom() -> String {
         let here = node.gauges.current.storage.map { " (this node's: \($0.words))" } ?? ""
-        return "too many disks are nearly full, the leader's or others: no new writes until there is room" + here
+        return
+            """
+            the leader's disk, or too many of the other nodes' disks, are nearly full: new writes are refused until \
+            space is freed
+            """
+                + here
     }
 
-    /// A read also waits for entries, and a node without room takes or applies none.
+    /// Explains why a read timed out. A full disk can be the cause: a read waits for entries, and a node that is low on
+    /// disk space neither accepts nor applies them.
     private func unconfirmed(within milliseconds: Int) -> String {
         let status = node.status
         let late = "the read was not served within \(milliseconds) ms"
         let isBehind = (status.role == .follower && status.leader != nil) || status.applied < status.commit
         if isBehind, let room = node.gauges.current.storage, room.isLow {
-            return "\(late): this node cannot catch up while its disk is nearly full (\(room.words)); ask another"
+            return "\(late): this node cannot catch up while its disk is nearly full (\(room.words)); try another node"
         }
         if status.commit < status.lastTermStart,
             let full = status.peers.first(where: { $0.storageIsLow && !$0.isLearner && $0.match < status.lastTermStart }
@@ -111,7 +119,7 @@ final class MemoryCluster: MemoryService {
     func keyRing() -> KeyRing { store.keyRing() }
     func recentDigests() -> [RecentDigests.Entry] { store.recentDigests() }
 
-    /// A cluster reaches the level of its builds some heartbeats after it was founded or upgraded.
+    /// Waits for the cluster to reach a feature level. That takes a few heartbeats after a bootstrap or an upgrade.
     private func waitForLevel(_ level: UInt16, until deadline: UInt64) async throws(ServiceError) {
         let giveUp = min(deadline, facts.clock.monotonicNanoseconds() + Self.leaderWaitNanoseconds)
         while store.featureLevel() < level {
@@ -119,8 +127,11 @@ final class MemoryCluster: MemoryService {
                 if node.status.leader == nil { throw .unavailable(reason: withoutLeader()) }
                 throw .unavailable(
                     reason:
-                        "not all members of the cluster run a build of feature level \(level) yet, or "
-                        + "one has not been heard since; nothing was written")
+                        """
+                        not all members of the cluster run a build of feature level \(level) yet, or one has not \
+                        responded since its upgrade; nothing was written
+                        """
+                )
             }
             await pause()
         }
@@ -142,8 +153,8 @@ final class MemoryCluster: MemoryService {
         }
     }
 
-    /// Without a bound: at once, whatever this node has; a look at a majority is begun for the next one when the last is
-    /// long ago. With a bound: one look at a majority when the last is too long ago.
+    /// Serves a stale read. Without an age limit it returns at once, and starts a background quorum check if the last
+    /// one is old. With a limit it waits for one quorum check if the state may be older than the limit.
     private func stale(
         ageMillisecondsMax bound: UInt64?, _ timeoutMilliseconds: Int
     ) async throws(ServiceError) -> ReadStamp {
@@ -191,7 +202,7 @@ final class MemoryCluster: MemoryService {
             case .refused(.stopping):
                 throw .unavailable(reason: "this node is stopping")
             case .refused:
-                // In a cancelled task no pause takes any time: trying on would only spin.
+                // A cancelled task does not sleep, so further retries would busy-loop.
                 guard facts.clock.monotonicNanoseconds() + Self.retryNanoseconds < giveUp, !Task.isCancelled else {
                     throw .unavailable(reason: withoutLeader())
                 }
@@ -235,21 +246,22 @@ final class MemoryCluster: MemoryService {
 
     private func failure(ofRead error: any Error) -> ServiceError {
         guard let error = error as? StoreError else { return .storage("\(error)") }
-        // The others have what this disk has lost; answering from what is left would be guessing.
+        // Stop instead of serving reads from a corrupt database. The other nodes still have the data.
         if error.isDamage {
             facts.ending.stopAtOnce("the database is damaged: \(error). mneme recover --from-peers rebuilds this node")
         }
         guard error.isWantOfRoom else { return .storage("\(error)") }
         return .unavailable(
-            reason: "this node's disk has no room for its newest writes, which a read must see; ask another")
+            reason:
+                "this node's disk is full, so it cannot store the latest writes that a read must see; try another node")
     }
 
-    // MARK: pieces
+    // MARK: Helpers
 
-    /// The others do not listen to a node that was removed: a request would only wait here.
+    /// Fails fast on a removed node. The other members ignore its messages, so a request would only time out.
     private func requireMembership() throws(ServiceError) {
         guard !facts.ending.isRemoved else {
-            throw .unavailable(reason: "this node was removed from the cluster and is stopping; ask another")
+            throw .unavailable(reason: "this node was removed from the cluster and is stopping; try another node")
         }
     }
 
@@ -271,7 +283,7 @@ final class MemoryCluster: MemoryService {
 
     private func decode(_ outcome: [UInt8]) throws(ServiceError) -> Outcome {
         do throws(CodecError) { return try OutcomeCodec.decode(outcome) } catch {
-            throw .storage("the outcome of an applied command does not decode: \(error)")
+            throw .storage("cannot decode the outcome of an applied command: \(error)")
         }
     }
 
@@ -279,33 +291,39 @@ final class MemoryCluster: MemoryService {
         facts.clock.monotonicNanoseconds() + UInt64(max(timeoutMilliseconds, 0)) * 1_000_000
     }
 
-    /// A cancelled sleep only shortens the pause; the loops above end by their own deadline.
+    /// Sleeps before a retry. Cancellation only shortens the sleep, because the callers check their own deadline.
     private func pause() async {
         do { try await Task.sleep(nanoseconds: Self.retryNanoseconds) } catch { return }
     }
 
     private func withoutLeader() -> String {
         let status = node.status
-        if status.role == .leader { return "this node leads but has lost contact with a majority" }
+        if status.role == .leader { return "this node is the leader but has lost contact with a majority" }
         let configuration = status.configuration
         guard !configuration.isNone else {
-            return "node \(facts.nodeID) has not heard from the leader of its cluster yet; it was started to join one"
+            return "node \(facts.nodeID) is joining a cluster and has not heard from the leader yet"
         }
-        // Until the log names the directories of a majority, an election needs every vote.
+        // Until the log records the incarnations of a majority, an election needs every member's vote.
         guard configuration.hasQuorum(of: { configuration.member($0)?.incarnation != 0 }) else {
-            let founders = configuration.members.map { "\($0.id.rawValue)=\($0.address)" }.joined(separator: ", ")
-            return "no leader is known yet: a new cluster starts once all its founders run and reach each other, "
-                + "a majority is not enough. The founders are \(founders)"
+            let initialMembers = configuration.members.map { "\($0.id.rawValue)=\($0.address)" }.joined(separator: ", ")
+            return
+                """
+                no leader is known yet: a new cluster starts only when all its initial members are running and can \
+                reach each other; a majority is not enough. The initial members are \(initialMembers)
+                """
         }
         let voters = configuration.voters.count
-        return "no leader is known in term \(status.term.rawValue): node \(facts.nodeID) of \(voters) is "
-            + "\(status.role.rawValue) and needs \(voters / 2 + 1) nodes that reach each other"
+        return
+            """
+            no leader is known in term \(status.term.rawValue): node \(facts.nodeID) is \(status.role.rawValue), and \
+            an election needs \(voters / 2 + 1) of \(voters) voters that can reach each other
+            """
     }
 
-    // MARK: status
+    // MARK: Status
 
     func status() async -> NodeStatus {
-        // In this order: what is applied was committed before, so the later look at the core cannot seem to be behind it.
+        // Read the applied index first, so that the commit index read afterwards is never lower.
         let applied = store.applied()
         let core = await withCheckedContinuation { continuation in
             node.currentStatus { continuation.resume(returning: $0) }
@@ -347,7 +365,7 @@ final class MemoryCluster: MemoryService {
     }
 }
 
-/// What a node knows about itself besides consensus; fixed while it runs.
+/// A node's identity, settings and shared components outside Raft. The values are fixed while the node runs.
 struct NodeFacts: Sendable {
     var nodeID: UInt64
     var clusterName: String
@@ -355,7 +373,7 @@ struct NodeFacts: Sendable {
     var commandBytesMax: Int
     var startedNanoseconds: UInt64
     var clock: ClusterClock
-    /// Tells when the cluster has no place for this node any more.
+    /// Signals that the node must stop, for example because the cluster removed it.
     var ending: EndSignal
     var storage: NodeStorage
     var certificates: CertificateKeeper

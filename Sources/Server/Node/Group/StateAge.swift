@@ -1,21 +1,21 @@
 import Synchronization
 
-/// How old a node's state can be at most: the time since a majority last confirmed that nothing was missing.
+/// An upper bound on the staleness of a node's state: the time since a quorum last confirmed that it was current.
 ///
-/// A confirmed read that was asked at a moment proves that the state, once it has applied the read's index, contains
-/// all that was acknowledged before that moment (thesis §6.4). Hearing from a leader proves less: a follower that is
-/// far behind hears from it too. So a confirmation counts from the moment it was asked for, never from a later one.
+/// Once the node has applied the index of a confirmed read, its state contains every write acknowledged before that
+/// read was requested (thesis §6.4). Contact with the leader is not enough, because a lagging follower also gets
+/// heartbeats. A confirmation therefore counts from the time it was requested, never from a later time.
 final class StateAge: Sendable {
     private struct State {
         var asOfNanoseconds: UInt64?
         var isRefreshing = false
         var triedNanoseconds: UInt64 = 0
     }
-    /// A stale read without a bound begins a look at a majority when the last one is so long ago.
+    /// A stale read without an age limit starts a quorum check if the last one is at least this old.
     private static let refreshNanoseconds: UInt64 = 200_000_000
     private let state = Mutex(State())
 
-    /// Milliseconds, rounded up; nil before the first confirmation.
+    /// Returns the age in milliseconds, rounded up, or nil before the first confirmation.
     func age(nowNanoseconds now: UInt64) -> UInt64? {
         state.withLock { state in
             guard let asOf = state.asOfNanoseconds else { return nil }
@@ -23,7 +23,7 @@ final class StateAge: Sendable {
         }
     }
 
-    /// The state contains everything acknowledged before this moment.
+    /// Records that the state contains every write acknowledged before `moment`.
     func confirmed(asOfNanoseconds moment: UInt64) {
         state.withLock { state in
             state.asOfNanoseconds = max(state.asOfNanoseconds ?? 0, moment)
@@ -31,7 +31,8 @@ final class StateAge: Sendable {
         }
     }
 
-    /// True when the caller is to begin a look at a majority, whose end it then reports.
+    /// Returns true if the caller should start a quorum check. The caller must then call `confirmed` or
+    /// `refreshFailed`.
     func shouldRefresh(nowNanoseconds now: UInt64) -> Bool {
         state.withLock { state in
             let last = max(state.asOfNanoseconds ?? 0, state.triedNanoseconds)

@@ -3,22 +3,22 @@ import Service
 import StateMachine
 import Synchronization
 
-/// Gathers the bookkeeping of recalls into few commands, one for each caller: one round is under way, the rest waits and
-/// goes with the next.
+/// Batches the access-count updates (touches) of recalls into one command per caller.
 ///
-/// The queue is bounded and never delays an answer. It does not retry, because a lost touch costs only one access
-/// count, while a doubled one would be wrong.
+/// One round of commands is in flight at a time, and new touches wait for the next round. The queue is bounded and
+/// never delays a response. It does not retry: a lost touch costs only one access count, but a duplicate would make the
+/// count wrong.
 final class TouchQueue: Sendable {
     private typealias Round = [(recaller: Recaller, ids: [String])]
 
     private struct State {
         var waiting: [Recaller: [String]] = [:]
-        /// The keys of `waiting`, in the order of their turns.
+        /// The keys of `waiting`, in round-robin order.
         var order: [Recaller] = []
         var idCount = 0
         var commandsUnderWay = 0
 
-        /// - Returns: nothing while the previous round is under way.
+        /// - Returns: An empty round while the previous round is in flight.
         mutating func takeRound() -> Round {
             guard commandsUnderWay == 0 else { return [] }
             let turns = Array(order.prefix(TouchQueue.commandsPerRoundMax))

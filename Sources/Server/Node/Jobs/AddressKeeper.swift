@@ -2,10 +2,11 @@ import Logging
 import Raft
 import RaftTCP
 
-/// Has the log know where a member is now that came back at another address.
+/// Updates the replicated configuration when a member comes back at a different address.
 ///
-/// Whoever it dials finds out by itself. Two nodes that moved at the same time, and those that join later, learn it
-/// from the configuration. A new address is believed only after somebody has answered there.
+/// Nodes that the moved member dials learn its new address directly. Two nodes that moved at the same time, and nodes
+/// that join later, can learn it only from the configuration. A new address is trusted only after the member has
+/// responded there.
 struct AddressKeeper: Sendable {
     private static let pause = Duration.seconds(2)
     private static let patienceNanoseconds: UInt64 = 5_000_000_000
@@ -14,7 +15,7 @@ struct AddressKeeper: Sendable {
     let transport: TCPTransport
     let logger: Logger
 
-    /// Until the task is cancelled.
+    /// Runs until the task is cancelled.
     func run() async {
         while !Task.isCancelled {
             do {
@@ -27,8 +28,8 @@ struct AddressKeeper: Sendable {
         }
     }
 
-    /// Members that answer somewhere else than the cluster knows them. Every node tells of those that it reaches: of two
-    /// that moved at once one may lead, and neither finds the other until a third one says where both are.
+    /// Returns the members that respond at an address other than their configured one. Every node reports them, not
+    /// only the leader: if the leader and another node move at once, only a third node can reach both.
     static func moved(_ reached: [NodeID: PeerAddress], in members: [Member]) -> [MembershipChange.Location] {
         members.compactMap { member in
             guard let address = reached[member.id], "\(address)" != member.address else { return nil }
@@ -44,8 +45,8 @@ struct AddressKeeper: Sendable {
             }
         }
         let words = moved.map { "node \($0.id.rawValue) is at \($0.address)" }.joined(separator: ", ")
-        // Another change may be under way, or another node was quicker: the next look shows it.
-        guard case .applied = result else { return logger.debug("not known to the cluster yet: \(words)") }
-        logger.notice("the cluster knows now that \(words)")
+        // Another change may be in progress, or another node proposed this one first. The next check finds out.
+        guard case .applied = result else { return logger.debug("address change not committed yet: \(words)") }
+        logger.notice("updated member addresses: \(words)")
     }
 }

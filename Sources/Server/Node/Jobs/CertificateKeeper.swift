@@ -7,7 +7,7 @@ import Service
 import Synchronization
 import TLS
 
-/// Keeps a node's certificates current, and tells the log, the status and the metrics how they stand.
+/// Reloads a node's TLS files when they change, and reports their state in the log, the status and the metrics.
 final class CertificateKeeper: Sendable {
     private static let pause = Duration.milliseconds(500)
     private static let warningDays: Int64 = 30
@@ -20,7 +20,8 @@ final class CertificateKeeper: Sendable {
     let allowsPlainClients: Bool
     private let watched: [(use: String, files: WatchedContext)]
     private let logger: Logger
-    /// By use. Finding them checks signatures, which is too much work for every status.
+    /// The certificates in use, by purpose. They are cached because finding them verifies signatures, which is too slow
+    /// for every status request.
     private let inUse = Mutex<[String: (own: CertificateFacts, firstToExpire: CertificateFacts)]>([:])
     private let plain = Mutex<(requests: Int64, last: [String: ContinuousClock.Instant])>((0, [:]))
 
@@ -51,7 +52,12 @@ final class CertificateKeeper: Sendable {
 
     private func warn(of configuration: ServeConfiguration) {
         if allowsPlainClients || forNodes?.allowsPlain == true {
-            logger.warning("--allow-plain lets callers in without TLS; drop it once `mneme cluster status` names none")
+            logger.warning(
+                """
+                --allow-plain accepts connections without TLS; remove it once `mneme cluster status` lists no such \
+                callers
+                """
+            )
         }
         if let security = configuration.security, security.allowlistFile == nil, !security.requiresClientCertificate {
             logger.warning("TLS without --mtls-allowlist or --require-client-cert: clients need no certificate")
@@ -59,23 +65,27 @@ final class CertificateKeeper: Sendable {
         guard forNodes == nil, let host = configuration.listen?.host else { return }
         guard !host.hasPrefix("127."), host != "::1", host != "localhost" else { return }
         logger.warning(
-            "whoever reaches the port for nodes on \(host) can act as a node; `mneme certs create` and --certs close it"
+            """
+            any host that can reach the Raft port on \(host) can act as a node; secure it with `mneme certs create` \
+            and --certs
+            """
         )
     }
 
     // MARK: Files
 
-    /// Until the task is cancelled. A warning is logged when its text is new, so one about expiry comes once a day.
+    /// Polls the files until the task is cancelled. A warning is logged only when its text changes, so an expiry
+    /// warning appears once a day.
     func run() async {
-        var told: [String] = []
+        var logged: [String] = []
         while !watched.isEmpty {
             for (use, files) in watched where files.look() {
                 remember(files, for: use)
-                logger.notice("took up new TLS files for \(use): \(files.files.joined(separator: ", "))")
+                logger.notice("reloaded TLS files for \(use): \(files.files.joined(separator: ", "))")
             }
             let problems = problems
-            for problem in problems where !told.contains(problem) { logger.warning("\(problem)") }
-            told = problems
+            for problem in problems where !logged.contains(problem) { logger.warning("\(problem)") }
+            logged = problems
             do { try await Task.sleep(for: Self.pause) } catch { return }
         }
     }
@@ -90,7 +100,7 @@ final class CertificateKeeper: Sendable {
     private var problems: [String] {
         var found: Set<String> = []
         for (use, files) in watched {
-            if let problem = files.problem { found.insert("keeps the TLS files that it had: \(problem)") }
+            if let problem = files.problem { found.insert("still using the previous TLS files: \(problem)") }
             guard let (own, first) = inUse.withLock({ $0[use] }) else { continue }
             let name = "TLS cert \(files.files[0])"
             let days = Self.daysLeft(first)
@@ -98,7 +108,7 @@ final class CertificateKeeper: Sendable {
                 found.insert("\(name) \(lapse)")
             } else if days < Self.warningDays {
                 let end = first.lapse ?? "expires in \(days) days, at \(CertificateFacts.date(first.notAfter))"
-                found.insert("\(first == own ? "" : "an authority of ")\(name) \(end); see `mneme certs renew`")
+                found.insert("\(first == own ? "" : "a CA certificate of ")\(name) \(end); see `mneme certs renew`")
             }
         }
         return found.sorted()
@@ -110,7 +120,7 @@ final class CertificateKeeper: Sendable {
 
     // MARK: Reports
 
-    /// Notes who still comes without TLS.
+    /// Records a client that still connects without TLS.
     func note(_ source: RequestSource) {
         guard allowsPlainClients, !source.isEncrypted, let address = source.address else { return }
         plain.withLock { plain in
@@ -122,7 +132,7 @@ final class CertificateKeeper: Sendable {
         }
     }
 
-    /// - Returns: nil for a node without any certificate.
+    /// - Returns: Nil if the node has no certificates.
     func report(_ transport: TCPTransport) async -> TransportReport? {
         var report = TransportReport()
         report.certificates = inUse.withLock { $0 }.sorted { $0.key < $1.key }.map { use, facts in
@@ -139,7 +149,7 @@ final class CertificateKeeper: Sendable {
         for (address, last) in plain.withLock({ $0.last }) where now - last < Self.plainClientMemory {
             report.plainClients[address] = (now - last).components.seconds
         }
-        // A transport that has stopped has no peers to tell of.
+        // This fails only if the transport has stopped, and then there are no peers to report.
         for peer in (try? await transport.statistics) ?? [] {
             if peer.isPlain { report.plainNodes.append(peer.node.rawValue) }
             guard forNodes != nil, !peer.isConnected else { continue }
@@ -159,17 +169,21 @@ final class CertificateKeeper: Sendable {
             }
         }
         family(
-            "certificate_expiry_days", "gauge", "Whole days until the certificate in use, or its authority, expires.",
+            "certificate_expiry_days", "gauge",
+            "Whole days until the certificate in use, or its CA certificate, expires.",
             report.certificates.map { ($0.use, $0.daysLeft) })
         family(
-            "certificate_expiry_timestamp_seconds", "gauge", "When the certificate in use, or its authority, expires.",
+            "certificate_expiry_timestamp_seconds", "gauge",
+            "Unix time at which the certificate in use, or its CA certificate, expires.",
             inUse.withLock { $0 }.sorted { $0.key < $1.key }.map { ($0.key, $0.value.firstToExpire.notAfter) })
         family(
-            "files_refused", "gauge", "1 while changed files are bad and the earlier ones stay in use.",
+            "files_refused", "gauge", "1 while changed TLS files are invalid and the previous ones remain in use.",
             watched.map { ($0.use, $0.files.problem == nil ? 0 : 1) })
         family("plain_nodes", "gauge", "Peers connected without TLS.", [(nil, Int64(report.plainNodes.count))])
         let requests = plain.withLock { $0.requests }
-        family("plain_requests_total", "counter", "Requests without TLS that --allow-plain let in.", [(nil, requests)])
+        family(
+            "plain_requests_total", "counter", "Requests without TLS accepted because of --allow-plain.",
+            [(nil, requests)])
         return text
     }
 }

@@ -5,14 +5,15 @@ import Service
 import StateMachine
 import Synchronization
 
-/// Keeps the nodes' clocks compared: each node requests comparisons, every voter answers, and apply finds the time that a
-/// majority agrees on.
+/// Runs clock comparisons: each node requests them, every voter reports its time, and the state machine computes the
+/// time that a majority agrees on.
 ///
-/// A node whose clock is on probation gives no answer, so that it cannot make a majority for a wrong time.
+/// A node whose clock is on probation does not report its time, so that it cannot help form a majority for a wrong
+/// time.
 final class ClockKeeper: ClockSynchronization {
     private static let tick = Duration.seconds(2)
     private static let ticksPerSave = 5
-    /// How long a comparison, and a write behind it, waits for the voters' answers.
+    /// How long a comparison, and any write that waits for it, waits for the voters to report their times.
     private static let answerWait = Duration.seconds(2)
 
     private let service: MemoryCluster
@@ -20,7 +21,7 @@ final class ClockKeeper: ClockSynchronization {
     private let voters: @Sendable () -> [UInt64]
     private let save: @Sendable (ClockProbation) -> Void
     private let logger: Logger
-    /// Callers share one comparison, because a new request would discard the answers to the open one.
+    /// Concurrent callers share one comparison, because a new request would discard the responses to the pending one.
     private let running = Mutex<Task<ServiceError?, Never>?>(nil)
 
     private var clock: ClusterClock { service.facts.clock }
@@ -37,7 +38,7 @@ final class ClockKeeper: ClockSynchronization {
         self.logger = logger
     }
 
-    /// Until the task is cancelled.
+    /// Runs until the task is cancelled.
     func run() async {
         let (rounds, next) = AsyncStream.makeStream(of: AgreedTime.self, bufferingPolicy: .bufferingNewest(1))
         store.observeTime { [clock] time in
@@ -51,7 +52,7 @@ final class ClockKeeper: ClockSynchronization {
         }
     }
 
-    // MARK: For requests
+    // MARK: ClockSynchronization
 
     func synchronize() async throws(ServiceError) {
         if clock.isOutdated, let failure = await compare() { throw failure }
@@ -90,13 +91,13 @@ final class ClockKeeper: ClockSynchronization {
             guard time.round > answered, time.agreedRound < time.round, time.voters.contains(nodeID) else { continue }
             answered = time.round
             guard let own = clock.answer() else {
-                logger.notice("this node's clock jumped, or the node was off for long\(probationNote)")
+                logger.notice("this node's clock jumped, or the node was down for a long time\(probationNote)")
                 continue
             }
             do throws(ServiceError) {
                 _ = try await submit(.tellTime(TellTimeCommand(node: nodeID, round: time.round, nanoseconds: own)))
             } catch {
-                logger.debug("a clock comparison was not answered: \(error)")
+                logger.debug("cannot report this node's time for a clock comparison: \(error)")
             }
         }
     }
@@ -134,11 +135,11 @@ final class ClockKeeper: ClockSynchronization {
         do throws(ServiceError) {
             clock.noteRequest(round: try await submit(.askTime(AskTimeCommand(voters: voters))), began: began)
         } catch {
-            logger.debug("the clocks are compared later: \(error)")
+            logger.debug("clock comparison postponed: \(error)")
             if case .unavailable = error { return error }
             return nil
         }
-        // The agreement may have been applied before the request was noted.
+        // The agreement may have been applied before the request was recorded.
         clock.noteAgreement(store.agreedTime())
         if voters == [nodeID], probation != nil { return nil }
         let deadline = ContinuousClock.now + Self.answerWait

@@ -3,13 +3,13 @@ import Raft
 import Service
 import StateMachine
 
-/// What the cluster does by itself: expired memories are collected, old archives purged. The leader proposes it, like
-/// any other writer, so that every node removes the same rows at the same index.
+/// Garbage-collects expired memories and purges old archived ones.
 ///
-/// A node never removes anything on its own, and each proposed command must be quick to apply.
+/// The leader proposes each removal as an ordinary write, so that every node removes the same rows at the same index. A
+/// node never removes rows on its own, and each proposed command must be quick to apply.
 struct Housekeeping: Sendable {
     struct Options: Sendable {
-        /// Pause between two looks.
+        /// The interval between passes.
         var intervalSeconds: Int64 = 1_800
         var archivesOnCollect = true
         /// Archived memories older than this many days are purged; nil keeps them.
@@ -17,9 +17,9 @@ struct Housekeeping: Sendable {
         var step: RemovalStep
     }
     private static let batch = 500
-    /// The pause after the start, and while there is no agreed time.
+    /// The delay after start-up, and between checks while the cluster has no agreed time.
     private static let shortPauseSeconds: Int64 = 10
-    /// Clocks are compared more often than this.
+    /// The maximum age of the last clock agreement. Clock comparisons normally run more often than this.
     private static let agreementNanosecondsMax: UInt64 = 900 * 1_000_000_000
     private static let nanosecondsPerDay: Int64 = 86_400_000_000_000
 
@@ -29,7 +29,8 @@ struct Housekeeping: Sendable {
     let clock: ClusterClock
     let logger: Logger
 
-    /// Runs until the task is cancelled. The first pass comes soon after the start, because a personal node rarely lives
+    /// Runs until the task is cancelled. The first pass comes soon after the start, because a personal node rarely
+    /// lives
     /// for a whole interval.
     func run() async {
         let shortPause = min(options.intervalSeconds, Self.shortPauseSeconds)
@@ -42,7 +43,11 @@ struct Housekeeping: Sendable {
             guard isTimeAgreed else {
                 if isLeader(), !hasWarned {
                     logger.warning(
-                        "nothing is collected or purged: no majority of the nodes' clocks agrees on the time")
+                        """
+                        garbage collection and archive purging are paused: no majority of the nodes' clocks agrees on \
+                        the time
+                        """
+                    )
                     hasWarned = true
                 }
                 pause = shortPause
@@ -60,7 +65,8 @@ struct Housekeeping: Sendable {
         return clock.agreementAgeNanoseconds.map { $0 < Self.agreementNanosecondsMax } ?? false
     }
 
-    /// - Parameter isFirst: the clock may have been wrong since the start, so it only decides what can be undone.
+    /// - Parameter isFirst: The clock may have been wrong since start-up, so the first pass only archives, which can be
+    ///   undone.
     private func pass(isFirst: Bool) async {
         let now = clock.wallNanoseconds()
         do throws(ServiceError) {
@@ -68,7 +74,7 @@ struct Housekeeping: Sendable {
             if !isFirst { try await purge(at: now) }
         } catch {
             // This leader or the next one retries; nothing depends on when it happens.
-            logger.notice("housekeeping was put off: \(error)")
+            logger.notice("housekeeping postponed: \(error)")
         }
     }
 

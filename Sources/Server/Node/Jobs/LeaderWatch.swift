@@ -3,9 +3,10 @@ import Service
 import StateMachine
 import Synchronization
 
-/// Notes who has led the cluster, and what the leader says of its store, for the status of a node.
+/// Tracks recent elections and the state digest in the leader's heartbeats, for the node's status.
 ///
-/// Consensus does not know of it. It looks at intervals, so it may miss a leader that lasts for less than one.
+/// Raft does not depend on this type. It polls, so it can miss a leader whose term is shorter than the polling
+/// interval.
 final class LeaderWatch: Sendable {
     static let electionsMax = 20
     private static let interval = Duration.milliseconds(100)
@@ -17,13 +18,13 @@ final class LeaderWatch: Sendable {
     }
     private struct Notes {
         var elections: [LeaderReport.Election] = []
-        /// The last sign of life of the last leader.
+        /// When the most recent leader was last known to be alive.
         var ledUntil: ContinuousClock.Instant?
         var heard: Heard?
     }
     private let notes = Mutex(Notes())
 
-    /// Until the task is cancelled.
+    /// Runs until the task is cancelled.
     func run(_ node: RaftNode, clock: ClusterClock) async {
         while true {
             let status = node.status
@@ -35,19 +36,21 @@ final class LeaderWatch: Sendable {
     func see(leaderID: UInt64?, term: UInt64, wallNanoseconds: Int64, now: ContinuousClock.Instant = .now) {
         guard let leaderID else { return }
         notes.withLock { notes in
-            // A term has one leader, so one that is heard again after a silence has won no election.
+            // A term has only one leader, so seeing it again in the same term is not a new election.
             if term > notes.elections.first?.term ?? 0 {
                 let election = LeaderReport.Election(
                     term: term, leaderID: leaderID, atNanoseconds: wallNanoseconds,
                     leaderlessMilliseconds: notes.ledUntil.map { Self.milliseconds(now - $0) })
                 notes.elections = [election] + notes.elections.prefix(Self.electionsMax - 1)
             }
-            // A follower believes in a dead leader until its timeout, so it goes by the last heartbeat.
+            // A follower keeps reporting a dead leader until its election timeout, so use the time of the last
+            // heartbeat.
             notes.ledUntil = notes.heard.flatMap { $0.from == leaderID ? $0.at : nil } ?? now
         }
     }
 
-    /// Called for all that other nodes send, so it takes its lock for heartbeats only.
+    /// Records the state digest from heartbeats. It is called for every incoming message, so it locks only for
+    /// heartbeats.
     func hear(_ messages: [RaftMessage], now: @autoclosure () -> ContinuousClock.Instant = .now) {
         for message in messages {
             guard case .heartbeat(let heartbeat) = message.body, heartbeat.state.index > .zero else { continue }
@@ -57,8 +60,8 @@ final class LeaderWatch: Sendable {
     }
 
     /// - Parameters:
-    ///   - leaderID: who leads now. What a former leader has said is left out.
-    ///   - digests: those of this node after its last entries.
+    ///   - leaderID: The current leader. A heartbeat from a previous leader is ignored.
+    ///   - digests: This node's state digests after its most recent entries.
     func report(leaderID: UInt64?, digests: [RecentDigests.Entry]) -> LeaderReport {
         let (elections, heard) = notes.withLock { ($0.elections, $0.heard) }
         var report = LeaderReport()

@@ -3,11 +3,10 @@ import Raft
 import Service
 import StateMachine
 
-/// Carries the migration of stored rows to its end: the leader proposes its steps, like any other writer, one after the
-/// other.
+/// Drives the migration of stored rows to completion. The leader proposes one step at a time, as ordinary writes.
 ///
-/// The migrator only sets the pace: half of the time is left to everybody else, and no step takes longer than a slow
-/// write. It need not know what a step does, and a new leader goes on where the log is.
+/// This type only sets the pace: it leaves half of the time to other writes, and no step takes longer than a slow
+/// write. It does not need to know what a step does, and a new leader resumes from the replicated state.
 struct RowMigrator: Sendable {
     private static let rowsPerStep = 256
 
@@ -17,18 +16,18 @@ struct RowMigrator: Sendable {
     let isLeader: @Sendable () -> Bool
     let logger: Logger
 
-    /// Until the task is cancelled.
+    /// Runs until the task is cancelled.
     func run() async {
         while !Task.isCancelled {
             do { try await Task.sleep(for: .seconds(1)) } catch { return }
             guard isLeader(), store.isMigrating() else { continue }
-            logger.info("stored memories are being migrated; everything works meanwhile")
+            logger.info("migrating stored memories; the cluster remains fully available")
             do throws(ServiceError) {
                 try await migrate()
-                if !store.isMigrating() { logger.info("stored memories are migrated") }
+                if !store.isMigrating() { logger.info("finished migrating stored memories") }
             } catch {
-                // Whoever leads next goes on.
-                logger.notice("migrating stored memories was put off: \(error)")
+                // This leader or the next one resumes the migration.
+                logger.notice("migration of stored memories postponed: \(error)")
             }
         }
     }

@@ -1,16 +1,16 @@
 import Raft
 
-/// The few things that changing membership needs of a node, so that the steps can be tested without one.
+/// The node operations that `MembershipService` needs, as a protocol so that the service can be tested without a node.
 ///
-/// The adapter for a real node only forwards calls; a decision made in it would escape those tests.
+/// `NodeMembershipBackend` must only forward calls, because those tests would not cover any logic in it.
 protocol MembershipDoor: Sendable {
     func facts() async -> MembershipFacts
-    /// Waits until this node knows everything that was committed before the call.
+    /// Waits until this node has applied every entry that was committed before the call.
     func barrier(timeoutMilliseconds: Int) async -> ReadResult
     func change(_ change: MembershipChange, timeoutMilliseconds: Int) async -> ProposalResult
     func transfer(to target: NodeID?)
     func nowMilliseconds() -> UInt64
-    /// A moment between two looks; a cancelled task may return early.
+    /// Sleeps between two polls. A cancelled task may return early.
     func pause() async
 }
 
@@ -18,7 +18,7 @@ struct NodeMembershipDoor: MembershipDoor {
     let node: RaftNode
     let clock: any Clock
     let tickMilliseconds: UInt64
-    /// Short against an election, long against a look at the core.
+    /// The polling interval: much shorter than an election, and much longer than reading the Raft core's status.
     private static let pauseNanoseconds: UInt64 = 20_000_000
 
     func facts() async -> MembershipFacts {

@@ -1,9 +1,8 @@
 import Raft
 import Service
 
-/// Translates what the core knows about the members into a `MembershipView`, without asking another node.
-///
-/// What the core of a node says about the cluster at one moment.
+/// The local Raft core's view of the cluster's members at one moment. It converts to a `MembershipView` without
+/// contacting other nodes.
 struct MembershipFacts: Hashable, Sendable {
     struct Progress: Hashable, Sendable {
         var id: UInt64
@@ -14,7 +13,7 @@ struct MembershipFacts: Hashable, Sendable {
     var term: UInt64
     var leaderID: UInt64?
     var lastIndex: UInt64
-    /// Leader only.
+    /// The followers' replication progress. Only the leader has it.
     var progress: [Progress]
 
     func view(clusterName: String, nodeID: UInt64) -> MembershipView {

@@ -1,27 +1,27 @@
 import Raft
 import Service
 
-/// Changes of membership and of leadership, asked of one node and carried out by the cluster.
+/// Handles requests for membership changes and leadership transfers on any node.
 ///
-/// A change has four steps: catch up with what is committed, check the request, propose it, and wait until it is
+/// A change has four steps: catch up with the committed log, validate the request, propose it, and wait until it is
 /// committed. A proposal is retried only if it was refused before any append; otherwise it could take effect twice.
 struct MembershipService: ClusterService {
     let door: any MembershipDoor
     let clusterName: String
     let nodeID: UInt64
 
-    /// How long the first step may take to commit. It needs a few round trips, but an election may come between.
+    /// How long the change's first entry may take to commit. It needs a few round trips, but an election may intervene.
     private static let decisionMilliseconds: UInt64 = 10_000
-    /// What was refused because of the moment (an election, another change) is asked again for so long.
+    /// How long a change is retried after a transient refusal, such as during an election or another change.
     private static let retryMilliseconds: UInt64 = 5_000
-    /// A transfer that was not taken up is asked for again so often; longer than a usual election.
+    /// How often an unsuccessful leadership transfer is requested again. It is longer than a typical election.
     private static let transferRepeatMilliseconds: UInt64 = 1_500
 
     func membership() async -> MembershipView {
         await door.facts().view(clusterName: clusterName, nodeID: nodeID)
     }
 
-    // MARK: change
+    // MARK: Membership changes
 
     func change(
         _ plan: MembershipPlan, waitMilliseconds: Int
@@ -42,7 +42,7 @@ struct MembershipService: ClusterService {
         }
     }
 
-    /// Proposes until the change is in the log; returns it with the index of its entry.
+    /// Proposes the change until it is committed, and returns it with the index of its entry.
     private func decide(
         _ plan: MembershipPlan, begun: UInt64
     ) async throws(ClusterRefusal) -> (ResolvedPlan, index: UInt64?) {
@@ -63,8 +63,11 @@ struct MembershipService: ClusterService {
                 case .refused(let reason): refusal = reason
                 case .unknown:
                     throw .outcomeUnknown(
-                        "the change was handed to the log and not seen committed within "
-                            + "\(Self.decisionMilliseconds) ms; look at the members before asking again")
+                        """
+                        the change was proposed but not confirmed as committed within \(Self.decisionMilliseconds) ms; \
+                        check the member list before retrying
+                        """
+                    )
                 }
             }
             guard Self.isOfTheMoment(refusal), door.nowMilliseconds() < retryUntil, !Task.isCancelled else {
@@ -79,7 +82,7 @@ struct MembershipService: ClusterService {
             switch await door.barrier(timeoutMilliseconds: remaining(deadline)) {
             case .ready: return
             case .timedOut:
-                throw .unavailable("no majority answered, so nothing can be changed: too few voters reach each other")
+                throw .unavailable("cannot change membership without a majority: too few voters can reach each other")
             case .refused(let reason):
                 guard Self.isOfTheMoment(reason), door.nowMilliseconds() < retryUntil, !Task.isCancelled else {
                     throw Self.words(reason)
@@ -89,7 +92,8 @@ struct MembershipService: ClusterService {
         }
     }
 
-    /// The same check as the leader's, for its words: a refusal over the wire has only a reason.
+    /// Repeats the leader's validation locally to get a detailed message. The leader's refusal carries only a reason
+    /// code.
     private static func problem(_ change: MembershipChange, in configuration: Configuration) -> MembershipProblem? {
         do throws(MembershipProblem) {
             _ = try configuration.applying(change)
@@ -104,13 +108,15 @@ struct MembershipService: ClusterService {
         return now < deadline ? Int(deadline - now) : 0
     }
 
-    /// What is still to be done; nil when nothing is.
+    /// Describes the part of the change that is still pending, or returns nil if the change is complete.
     static func pending(
         _ plan: ResolvedPlan, in configuration: Configuration
     ) throws(ClusterRefusal) -> String? {
         for (member, id) in zip(plan.change.add, plan.change.add.map(\.id.rawValue)) {
             guard !configuration.isFree(member.id) else { return "node \(id) is being added" }
-            guard configuration.isMember(member.id) else { throw .conflict("node \(id) was removed again meanwhile") }
+            guard configuration.isMember(member.id) else {
+                throw .conflict("node \(id) was added but has since been removed")
+            }
             if member.isJoining, !configuration.voters.contains(member.id) {
                 return "node \(id) is a learner and becomes a voter as soon as it has caught up"
             }
@@ -121,12 +127,12 @@ struct MembershipService: ClusterService {
             }
         }
         for id in plan.change.remove where configuration.isMember(id) {
-            return "node \(id.rawValue) leaves with the second step of the change"
+            return "node \(id.rawValue) will be removed in the second step of the change"
         }
         return configuration.isJoint ? "the second step of the change is not committed yet" : nil
     }
 
-    // MARK: transfer
+    // MARK: Leadership transfer
 
     func transfer(
         to target: UInt64?, waitMilliseconds: Int
@@ -139,7 +145,7 @@ struct MembershipService: ClusterService {
             await door.pause()
             facts = await door.facts()
         }
-        guard let old = facts.leaderID else { throw .unavailable("no leader is known, so none can hand over") }
+        guard let old = facts.leaderID else { throw .unavailable("cannot transfer leadership: no leader is known") }
         let term = facts.term
         guard target != old else { return TransferOutcome(leaderID: old, term: term, milliseconds: 0) }
         var askedAt: UInt64?
@@ -149,10 +155,13 @@ struct MembershipService: ClusterService {
                 return TransferOutcome(leaderID: leader, term: facts.term, milliseconds: now - begun)
             }
             guard now < deadline, !Task.isCancelled else {
-                let leader = facts.leaderID.map { "node \($0) leads" } ?? "no leader is known"
+                let leader = facts.leaderID.map { "node \($0) leads" } ?? "node \($0) is the leader"
                 throw .timedOut(
-                    "leadership did not move\(target.map { " to node \($0)" } ?? "") within \(waitMilliseconds) ms; "
-                        + "\(leader). The target must be reachable and caught up; ask again, or watch the members")
+                    """
+                    leadership did not move\(target.map { " to node \($0)" } ?? "") within \(waitMilliseconds) ms; \
+                    \(leader). The target must be reachable and caught up; retry, or check the member list
+                    """
+                )
             }
             if askedAt.map({ now - $0 >= Self.transferRepeatMilliseconds }) ?? true, facts.leaderID != nil {
                 askedAt = now
@@ -165,18 +174,20 @@ struct MembershipService: ClusterService {
 
     private static func check(_ target: UInt64?, _ configuration: Configuration) throws(ClusterRefusal) {
         guard let target else {
-            guard configuration.voters.count > 1 else { throw .conflict("there is no other voter to lead") }
+            guard configuration.voters.count > 1 else {
+                throw .conflict("there is no other voter to transfer leadership to")
+            }
             return
         }
         guard configuration.isMember(NodeID(target)) else { throw .notFound("to: node \(target) is not a member") }
         guard configuration.voters.contains(NodeID(target)) else {
-            throw .conflict("to: node \(target) is no voter, so it cannot lead")
+            throw .conflict("to: node \(target) is not a voter, so it cannot become the leader")
         }
     }
 
-    // MARK: refusals
+    // MARK: Refusals
 
-    /// Refused before anything was written, for a reason that passes.
+    /// Whether the refusal is temporary and happened before anything was appended, so that a retry is safe.
     private static func isOfTheMoment(_ reason: RefusalReason) -> Bool {
         switch reason {
         case .noLeader, .notLeader, .transferring, .changeUnderWay, .overloaded, .invalidChange: true
@@ -186,22 +197,25 @@ struct MembershipService: ClusterService {
 
     static func words(_ reason: RefusalReason) -> ClusterRefusal {
         switch reason {
-        case .noLeader, .notLeader: .unavailable("no leader is known that could make the change")
-        case .transferring: .unavailable("leadership is being handed over; ask again")
+        case .noLeader, .notLeader: .unavailable("no leader is known, so the change cannot be made")
+        case .transferring: .unavailable("a leadership transfer is in progress; retry shortly")
         case .overloaded: .unavailable("too many writes are waiting for the log")
         case .stopping: .unavailable("this node is stopping")
-        case .diskFull: .unavailable("the leader's disk is nearly full; make room there first")
+        case .diskFull: .unavailable("the leader's disk is nearly full; free up space there first")
         case .quorumUnreachable:
             .unavailable(
-                "too few of the voters that would be there afterwards answer now, so the change would stop the cluster; "
-                    + "bring them back first, or change less at once")
+                """
+                too few voters of the new configuration are responding, so the change would make the cluster \
+                unavailable; bring them back first, or make a smaller change
+                """
+            )
         case .changeUnderWay:
-            .conflict("another change of membership is under way; wait until the members show no joint change")
+            .conflict("another membership change is in progress; wait until the member list shows no joint change")
         case .notCaughtUp:
             .conflict("the learner has not caught up with the leader yet; promote it when its lag is small")
         case .invalidChange:
-            .conflict("the leader's configuration does not allow the change; look at the members and ask again")
-        case .tooLarge: .conflict("the change is larger than one log entry may be")
+            .conflict("the leader's configuration does not allow the change; check the member list and retry")
+        case .tooLarge: .conflict("the change exceeds the maximum size of a log entry")
         case .leasesOff: .conflict("lease reads are turned off in this cluster")
         }
     }

@@ -1,20 +1,19 @@
 import Raft
 import Service
 
-/// Turns a plan into a `MembershipChange` for one configuration, or says why that is impossible. All waiting and
-/// sending is left to `MembershipService`.
+/// A `MembershipPlan` translated into a `MembershipChange` for one specific configuration.
 ///
-/// A plan in terms of one configuration.
+/// Resolving a plan only validates it and assigns IDs. `MembershipService` proposes the change and waits for it.
 struct ResolvedPlan: Hashable, Sendable {
     var change: MembershipChange
-    /// Ids of the additions, in the order of the plan.
+    /// The IDs of the added nodes, in the order of the plan.
     var addedIDs: [UInt64]
-    /// Everything the plan adds is there already, under these ids, and waits for its node to appear.
+    /// Whether the plan repeats an earlier one: its node is already a member under this ID, but has not connected yet.
     var isRepetition = false
 }
 
 extension MembershipPlan {
-    /// - Throws: `ClusterRefusal.notFound` or `.conflict`, in words.
+    /// - Throws: `ClusterRefusal.notFound` or `.conflict`, with a message for the user.
     func resolved(in configuration: Configuration) throws(ClusterRefusal) -> ResolvedPlan {
         if let known = repetition(in: configuration) {
             return ResolvedPlan(change: MembershipChange(), addedIDs: [known], isRepetition: true)
@@ -22,7 +21,7 @@ extension MembershipPlan {
         try checkNamed(in: configuration)
         try checkReachable(in: configuration)
         var next = max(configuration.nextFreeID.rawValue, (add.compactMap(\.id).max() ?? 0) + 1)
-        // Ids that are named go first, so that the ones that are not come after all of them.
+        // Automatically assigned IDs start above all explicitly requested ones.
         var ids: [UInt64] = []
         for addition in add {
             if let id = addition.id {
@@ -43,8 +42,8 @@ extension MembershipPlan {
         return ResolvedPlan(change: change, addedIDs: ids)
     }
 
-    /// A node that was admitted and stopped before it could write that down asks again: it gets the same id, as long as
-    /// nobody has ever spoken under it.
+    /// Detects a repeated join. A node that was added but stopped before saving its ID asks to join again. It gets the
+    /// same ID, provided that no node has ever connected under that ID.
     private func repetition(in configuration: Configuration) -> UInt64? {
         guard add.count == 1, remove.isEmpty, promote.isEmpty, priorities.isEmpty, let wanted = add.first
         else { return nil }
@@ -61,26 +60,32 @@ extension MembershipPlan {
         for id in named where !configuration.isMember(NodeID(id)) {
             throw .notFound(
                 configuration.wasRemoved(NodeID(id))
-                    ? "node \(id) is not a member any more: it was removed" : "node \(id) is not a member")
+                    ? "node \(id) is no longer a member: it was removed" : "node \(id) is not a member")
         }
         let leaving = remove + add.compactMap(\.replaces)
         for addition in add {
             for member in configuration.members
             where member.address == addition.address && !leaving.contains(member.id.rawValue) {
                 throw .conflict(
-                    "address: node \(member.id.rawValue) is at \(addition.address) already; remove it in the same "
-                        + "change, or name it as the one that is replaced")
+                    """
+                    address: node \(member.id.rawValue) already uses \(addition.address); remove it in the same \
+                    change, or specify it as the node to replace
+                    """
+                )
             }
         }
     }
 
-    /// New nodes are reached by the old ones and the other way round, so all need an address.
+    /// Checks that every existing member has an address, because new and existing nodes must reach each other.
     private func checkReachable(in configuration: Configuration) throws(ClusterRefusal) {
         guard !add.isEmpty else { return }
         for member in configuration.members where member.address.isEmpty {
             throw .conflict(
-                "node \(member.id.rawValue) was founded without an address for other nodes, so none can join it; a "
-                    + "cluster of one that is to grow is founded with --raft-port or --peer")
+                """
+                node \(member.id.rawValue) was bootstrapped without a Raft address, so other nodes cannot join it; \
+                start a single-node cluster with --raft-port or --peer if it needs to grow later
+                """
+            )
         }
     }
 }

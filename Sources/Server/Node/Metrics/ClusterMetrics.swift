@@ -4,7 +4,7 @@ import StateMachine
 
 /// The node's counters and gauges in Prometheus text format 0.0.4.
 enum ClusterMetrics {
-    /// - Parameter vectors: nil on a node that keeps none.
+    /// - Parameter vectors: Nil on a node that has no vector index.
     static func text(
         core: CoreStatus, applied: AppliedState, gauges: NodeGauges.Values, vectors: VectorReport?, nodeID: UInt64
     ) -> String {
@@ -19,26 +19,31 @@ enum ClusterMetrics {
         metric("raft_apply_batches_total", "counter", "State-machine transactions since start.", gauges.applyBatches)
         metric("raft_commit_index", "gauge", "Last index known to be committed.", core.commit.rawValue)
         metric("raft_elections_won_total", "counter", "Times this node became leader since start.", gauges.elections)
-        metric("raft_is_leader", "gauge", "1 while this node leads.", core.role == .leader ? 1 : 0)
+        metric("raft_is_leader", "gauge", "1 while this node is the leader.", core.role == .leader ? 1 : 0)
         metric("raft_last_index", "gauge", "Last index in the log.", core.lastIndex.rawValue)
         metric("raft_log_bytes", "gauge", "Bytes of log files on disk.", gauges.logBytes)
         metric("raft_log_requests_total", "counter", "Persist requests since start.", gauges.logRequests)
-        metric("raft_log_syncs_total", "counter", "Log syncs since start; requests share them.", gauges.logSyncs)
-        metric("raft_snapshots_installed_total", "counter", "Snapshots installed here.", gauges.snapshotsInstalled)
-        metric("raft_snapshots_sent_total", "counter", "Snapshots sent to others.", gauges.snapshotsSent)
+        metric(
+            "raft_log_syncs_total", "counter", "Log syncs since start; one sync can cover several requests.",
+            gauges.logSyncs)
+        metric(
+            "raft_snapshots_installed_total", "counter", "Snapshots installed on this node.", gauges.snapshotsInstalled)
+        metric("raft_snapshots_sent_total", "counter", "Snapshots sent to other nodes.", gauges.snapshotsSent)
         if let storage = gauges.storage {
-            if let free = storage.freeBytes { metric("raft_storage_free_bytes", "gauge", "Free beside the log.", free) }
+            if let free = storage.freeBytes {
+                metric("raft_storage_free_bytes", "gauge", "Free space on the log's file system.", free)
+            }
             metric(
-                "raft_storage_wanted_bytes", "gauge", "Free bytes without which new writes are refused.",
+                "raft_storage_wanted_bytes", "gauge", "Minimum free space; below it, new writes are refused.",
                 storage.wantedBytes)
         }
         metric("raft_term", "gauge", "Current term.", core.term.rawValue)
         if let vectors {
             metric("vectors", "gauge", "Memories with a vector of this node's model.", UInt64(vectors.vectors))
-            metric("vectors_bytes", "gauge", "Memory of the vectors and their graph.", UInt64(vectors.bytes))
-            metric("vectors_refused_total", "counter", "Vectors that could not be taken.", UInt64(vectors.refused))
+            metric("vectors_bytes", "gauge", "Memory used by the vectors and their graph index.", UInt64(vectors.bytes))
+            metric("vectors_refused_total", "counter", "Vectors rejected by the index.", UInt64(vectors.refused))
             metric(
-                "vectors_unlinked", "gauge", "Vectors that every search still compares one by one.",
+                "vectors_unlinked", "gauge", "Vectors not yet in the graph index, which every search scans.",
                 UInt64(vectors.unlinked))
         }
         return lines.joined(separator: "\n") + "\n"
@@ -56,11 +61,15 @@ enum ClusterMetrics {
         let byKind = StorageProblems.Kind.allCases.map { kind -> (label: String, value: UInt64) in
             (",kind=\"\(kind.rawValue)\"", problems.contains { $0.kind == kind } ? 1 : 0)
         }
-        gauge("budget_bytes", "What each part may take of the disk.", byPart(storage.budgetBytes))
-        gauge("bytes", "What each part takes of the disk.", byPart(storage.bytes))
-        gauge("low", "1 while this node takes no new writes for want of room.", [("", storage.isLow ? 1 : 0)])
-        gauge("problem", "1 while this work waits or fails; the status says why.", byKind)
-        gauge("room_bytes", "What the node held at its start, plus what was free.", [("", storage.roomBytes)])
+        gauge("budget_bytes", "Disk space that each part may use.", byPart(storage.budgetBytes))
+        gauge("bytes", "Disk space that each part uses.", byPart(storage.bytes))
+        gauge("low", "1 while this node refuses new writes because disk space is low.", [("", storage.isLow ? 1 : 0)])
+        gauge(
+            "problem", "1 while this kind of storage work is blocked or failing; the node status gives the reason.",
+            byKind)
+        gauge(
+            "room_bytes", "Disk capacity for this node: its data plus free space, measured at start-up.",
+            [("", storage.roomBytes)])
         return text
     }
 }

@@ -3,7 +3,7 @@ import Foundation
 import MCP
 import Service
 
-/// The families that the alerts rest on: leadership, followers, clock, disk latency and the process itself.
+/// The metrics that the alert rules use: leadership, followers, clock, disk latency and the process itself.
 enum HealthMetrics {
     static func text(_ status: NodeStatus, featureLevel: UInt16, logSyncs: DurationHistogram) -> String {
         var text = PrometheusText()
@@ -28,15 +28,17 @@ enum HealthMetrics {
         gauge(
             "clock_offset_seconds", "How far this machine's clock is ahead of the cluster's.",
             Double(status.clock.errorMilliseconds) / 1_000)
-        gauge("feature_level", "The level that every member's build knows.", Double(featureLevel))
-        followers("lag_entries", "On the leader: entries that the follower lacks.") { $0.lagEntries.map { Double($0) } }
-        followers("silence_seconds", "On the leader: since the follower last answered.") {
+        gauge("feature_level", "The cluster's feature level, which every member supports.", Double(featureLevel))
+        followers("lag_entries", "On the leader: log entries by which the follower is behind.") {
+            $0.lagEntries.map { Double($0) }
+        }
+        followers("silence_seconds", "On the leader: time since the follower last responded.") {
             $0.lastContactMilliseconds.map { Double($0) / 1_000 }
         }
-        gauge("raft_has_leader", "1 while this node knows a leader.", status.leaderID == nil ? 0 : 1)
-        text.family("mneme_raft_log_sync_seconds", .histogram, "Time of one sync of a log file.")
+        gauge("raft_has_leader", "1 while this node knows of a leader.", status.leaderID == nil ? 0 : 1)
+        text.family("mneme_raft_log_sync_seconds", .histogram, "Duration of one sync of a log file.")
         text.samples("mneme_raft_log_sync_seconds", labels: node, logSyncs)
-        gauge("raft_voters", "Members that vote.", Double(status.members.count { $0.role == .voter }))
+        gauge("raft_voters", "Number of voting members.", Double(status.members.count { $0.role == .voter }))
         ProcessMetrics.write(to: &text)
         return String(decoding: text.bytes, as: UTF8.self)
     }

@@ -1,11 +1,11 @@
 import API
 import Foundation
 
-/// The `process_` families, under the names that Prometheus' own client libraries give them.
+/// The `process_` metrics, under the names that the official Prometheus client libraries use.
 ///
-/// What the system does not tell is left out.
+/// A metric is omitted if the system does not provide its value.
 enum ProcessMetrics {
-    /// It is kept, because a start time that wavers looks like a restart.
+    /// Computed once, because jitter in the start time would look like a restart.
     private static let startSeconds: Double? = {
         guard let ticks = statusField(22), let uptime = words(of: "/proc/uptime").first.flatMap({ Double($0) }) else {
             return nil
@@ -21,13 +21,15 @@ enum ProcessMetrics {
         }
         var used = timespec()
         clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used)
-        add("cpu_seconds_total", .counter, "User and system time.", Double(used.tv_sec) + Double(used.tv_nsec) * 1e-9)
-        add("max_fds", .gauge, "The limit of open files.", Double(sysconf(Int32(_SC_OPEN_MAX))))
+        add(
+            "cpu_seconds_total", .counter, "User and system CPU time.",
+            Double(used.tv_sec) + Double(used.tv_nsec) * 1e-9)
+        add("max_fds", .gauge, "Maximum number of open files.", Double(sysconf(Int32(_SC_OPEN_MAX))))
         add("open_fds", .gauge, "Open files and sockets.", openDescriptors())
         add(
             "resident_memory_bytes", .gauge, "Resident memory.",
             statusField(24).map { $0 * Double(sysconf(Int32(_SC_PAGESIZE))) })
-        add("start_time_seconds", .gauge, "When the process started, since 1970.", startSeconds)
+        add("start_time_seconds", .gauge, "Unix time at which the process started.", startSeconds)
     }
 
     private static func openDescriptors() -> Double? {
@@ -39,7 +41,7 @@ enum ProcessMetrics {
         return count
     }
 
-    /// - Parameter number: as proc(5) counts the fields. The second one is a name that may hold blanks.
+    /// - Parameter number: The field number as in proc(5). Field 2 is the command name, which may contain spaces.
     private static func statusField(_ number: Int) -> Double? {
         let fields = words(of: "/proc/self/stat")
         guard let name = fields.lastIndex(where: { $0.hasSuffix(")") }) else { return nil }

@@ -1,19 +1,19 @@
 import Foundation
 
-/// Lets the backlog of vectors rest while writes keep the cores busy.
+/// Throttles the embedding backlog while writes keep the CPUs busy.
 ///
-/// A low priority is not enough. It covers the computing of a vector, but every node also logs, applies and indexes it,
-/// on the lanes that writes use. The rests are bounded, so the backlog moves on under any load.
+/// A low thread priority is not enough. It covers computing a vector, but every node also logs, applies and indexes the
+/// vector on the same queues as client writes. Each pause is bounded, so the backlog makes progress under any load.
 struct BacklogPace: Sendable {
-    /// Counters that only grow; what they say is in the difference of two readings.
+    /// A sample of monotonic counters. Load is measured as the difference between two samples.
     struct Reading: Sendable {
         var time: ContinuousClock.Instant
         var appliedIndex: UInt64
-        /// Ticks of all cores of the machine: those spent on work of normal priority, and all of them.
+        /// CPU ticks summed over all cores: those spent on normal-priority work, and the total.
         var ticks: (urgent: UInt64, all: UInt64)
 
-        /// Both must hold: many writes on idle cores leave room, and a machine that is busy with something else is
-        /// what the low priority is for.
+        /// Whether both the write rate and the CPU load are high. Many writes on idle CPUs leave spare capacity, and
+        /// the low thread priority already handles a machine that is busy with other work.
         func isPressed(since before: Reading) -> Bool {
             guard appliedIndex > before.appliedIndex, ticks.all > before.ticks.all, ticks.urgent > before.ticks.urgent
             else { return false }
@@ -24,17 +24,17 @@ struct BacklogPace: Sendable {
     }
 
     private static let entriesPerSecondMin = 500.0
-    /// A rest is at most so many times as long as the work before it.
+    /// A pause lasts at most this many times as long as the work before it.
     private static let restFactor = 15
     private static let restMax = Duration.seconds(5)
-    /// So soon after the writes have subsided the backlog goes on.
+    /// How often the load is checked during a pause, so that the backlog resumes soon after writes subside.
     private static let slice = Duration.milliseconds(100)
 
     var read: @Sendable () -> Reading
     var rest: @Sendable (Duration) async throws -> Void = { try await Task.sleep(for: $0) }
 
-    /// Does one round of work, and rests afterwards if there is more and writes need the cores.
-    /// - Parameter round: returns whether there may be more to do, and so does this.
+    /// Runs one round of work, then pauses if more work remains and writes need the CPUs.
+    /// - Parameter round: Returns whether more work may remain. This function returns the same value.
     func paced(_ round: () async throws -> Bool) async throws -> Bool {
         var before = read()
         guard try await round() else { return false }
@@ -57,7 +57,7 @@ struct BacklogPace: Sendable {
 }
 
 extension BacklogPace {
-    /// Where /proc/stat cannot be read, the backlog never rests.
+    /// Creates a throttle that samples /proc/stat. If that file is unreadable, it never pauses.
     init(appliedIndex: @escaping @Sendable () -> UInt64) {
         self.init(read: {
             var bytes = [UInt8](repeating: 0, count: 256)

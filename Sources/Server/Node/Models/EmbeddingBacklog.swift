@@ -6,34 +6,37 @@ import Operations
 import Raft
 import StateMachine
 
-/// Gives rows their vectors after their writes were answered, and carries a change of the model to its end. The leader
-/// computes and proposes, on cores that nothing else wants; every replica stores what it proposed.
+/// Embeds memories in the background after their writes were acknowledged, and completes changes of the embedding
+/// model.
 ///
-/// A memory's text may change while its vector is computed. The command therefore names the text that the vector was
-/// made from, and apply ignores the vector if the row holds another.
+/// The leader computes the vectors at low priority and proposes them, and every replica stores them. A memory's text
+/// may change while its vector is computed. The command therefore identifies the text that was embedded, and the state
+/// machine ignores the vector if the row's text differs.
 struct EmbeddingBacklog: Sendable {
     private typealias Texts = (id: String, texts: [String])
 
-    /// Texts that one thread takes for one command: a fraction of a second's work.
+    /// The number of texts that one thread embeds per command, which takes a fraction of a second.
     private static let portion = 16
     private static let threadCount = min(4, System.coreCount)
     private static let pause = Duration.milliseconds(100)
     /// This pause is longer because a full disk or a lost majority lasts a while, and scanning all rows is costly.
     private static let pauseAfterFailure = Duration.seconds(5)
-    /// Writes go on, so a model is complete when no more rows lack its vector than a question embeds by itself.
+    /// Writes keep arriving, so a model's vectors count as complete when at most this many rows lack one. A recall can
+    /// embed that many rows itself.
     private static let lackingMax = 32
-    /// Row numbers that one look for long memories covers.
+    /// The number of row IDs that one step of the scan for long memories covers.
     private static let lookRows: Int64 = 2_048
-    /// A switch waits so long for members that have the model's files to load it. They may be down.
+    /// How long a model switch waits for members that have the model's files to load it. They may be down.
     private static let loadPatience = Duration.seconds(15)
 
-    /// What this leader has done. Whoever leads next begins anew.
+    /// The current leader's progress. It is not replicated, so a new leader starts over.
     private struct Progress {
-        /// The models for which all rows were looked at, and where the look for long ones goes on; nil at its end.
+        /// For each model whose full scan is done: the next row of the scan for long memories, or nil once that has
+        /// finished.
         var longRows: [String: Int64?] = [:]
-        /// The next model, and since when its vectors are complete.
+        /// The next model, and the time since which its vectors have been complete.
         var complete: (tag: String, since: ContinuousClock.Instant)?
-        /// No vectors are stored but those of these models.
+        /// The models to keep, set once the vectors of all other models have been dropped.
         var keptTags: Set<String>?
     }
 
@@ -45,7 +48,7 @@ struct EmbeddingBacklog: Sendable {
     let clock: any Clock
     let logger: Logger
 
-    /// Works off the backlog until the task is cancelled.
+    /// Processes the backlog until the task is cancelled.
     func run() async {
         let threads = NIOThreadPool(numberOfThreads: Self.threadCount)
         threads.start()
@@ -64,25 +67,25 @@ struct EmbeddingBacklog: Sendable {
             } catch {
                 progress = Progress()
                 pause = Self.pauseAfterFailure
-                logger.debug("vectors were put off: \(error)")
+                logger.debug("embedding postponed: \(error)")
             }
         }
         do { try await threads.shutdownGracefully() } catch {
-            logger.debug("the embedding threads did not end: \(error)")
+            logger.debug("the embedding threads did not shut down: \(error)")
         }
     }
 
-    /// Each model has its turn in every round, so that new memories do not wait for the end of a change.
+    /// Embeds one batch for each model, so that new memories get vectors even during a model change.
     /// - Returns: whether there may be more to do.
     private func round(_ progress: inout Progress, _ threads: NIOThreadPool) async throws -> Bool {
-        let standing = store.modelStanding()
+        let status = store.modelStanding()
         let hasPassages = service.featureLevel() >= FeatureLevel.models
         var isBusy = false
         var completeTags = [String]()
-        for embedding in models.wantedTags(standing).compactMap({ models.ready($0, in: store) }) {
+        for embedding in models.wantedTags(status).compactMap({ models.ready($0, in: store) }) {
             let tag = embedding.model.tag
             if progress.longRows[tag] == nil { try await lookAtAll(tag, &progress) }
-            // The newest rows get a share, so that what is stored during an import does not wait for the end of it.
+            // Reserve a quarter of the batch for the newest rows, so that new memories do not wait behind an import.
             let limit = Self.portion * Self.threadCount
             let rows = store.takeRowsWithoutVector(of: tag, limit: limit, newest: limit / 4)
             try await embed(rows, by: embedding, threads)
@@ -96,13 +99,14 @@ struct EmbeddingBacklog: Sendable {
             }
             if hasPassages, try await lookForLong(tag, &progress) { isBusy = true }
         }
-        if let next = standing.next, completeTags.contains(next) { try await finish(next, standing, &progress) }
-        // Without the cluster's choice, other vectors go only once the leader's own can take their place.
-        guard hasPassages, standing.current != nil || !completeTags.isEmpty else { return isBusy }
+        if let next = status.next, completeTags.contains(next) { try await finish(next, status, &progress) }
+        // If the cluster has not chosen a model, drop other models' vectors only once the leader's own are complete.
+        guard hasPassages, status.current != nil || !completeTags.isEmpty else { return isBusy }
         return try await dropUnused(&progress) || isBusy
     }
 
-    /// No read runs on the threads that compute: it may have to commit for the apply lane, which would wait for them.
+    /// Queues every row that has no vector of this model. Reads must not run on the low-priority embedding threads: a
+    /// read may have to commit the apply queue's transaction, which would then wait for those threads.
     private func lookAtAll(_ tag: String, _ progress: inout Progress) async throws {
         _ = store.takeRowsWithoutVectorOverflow(of: tag)
         let rows = try await service.read { (reader) throws(StoreError) in try reader.allRows() }
@@ -110,8 +114,9 @@ struct EmbeddingBacklog: Sendable {
         progress.longRows[tag] = 0
     }
 
-    /// Long memories that were embedded below feature level 6 have one vector only.
-    /// - Returns: whether there was something to look at.
+    /// Scans one range of rows for long memories. Those embedded below feature level 6 have one vector, not one per
+    /// passage.
+    /// - Returns: Whether a range was scanned.
     private func lookForLong(_ tag: String, _ progress: inout Progress) async throws -> Bool {
         guard let first = progress.longRows[tag] ?? nil else { return false }
         let range = first..<first + Self.lookRows
@@ -152,7 +157,7 @@ struct EmbeddingBacklog: Sendable {
         }
     }
 
-    /// The passages of one memory stay together.
+    /// Splits memories into batches, keeping all passages of one memory in the same batch.
     private static func portions(of memories: [Texts]) -> [[Texts]] {
         var portions = [[Texts]]()
         var count = portion
@@ -175,7 +180,7 @@ struct EmbeddingBacklog: Sendable {
     }
 
     private static func compute(_ memories: [Texts], by embedding: EmbeddingService) -> [Computed] {
-        // On Linux this lowers the priority of this thread alone. Where it is refused, writes only get less of the cores.
+        // On Linux this lowers only this thread's priority. If the call fails, writes just get less CPU time.
         _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10)
         var rest = embedding.compute(memories.flatMap(\.texts))[...]
         return memories.map { memory in
@@ -184,12 +189,12 @@ struct EmbeddingBacklog: Sendable {
         }
     }
 
-    // MARK: A change of the model
+    // MARK: Model changes
 
-    private func finish(_ tag: String, _ standing: ModelStanding, _ progress: inout Progress) async throws {
+    private func finish(_ tag: String, _ status: ModelStanding, _ progress: inout Progress) async throws {
         let since = progress.complete.flatMap { $0.tag == tag ? $0.since : nil } ?? .now
         progress.complete = (tag, since)
-        let isLoading = members().compactMap { standing.nodes[$0] }.contains {
+        let isLoading = members().compactMap { status.nodes[$0] }.contains {
             $0.files.contains(tag) && !$0.loaded.contains(tag)
         }
         guard !isLoading || ContinuousClock.now >= since + Self.loadPatience else { return }
@@ -197,12 +202,13 @@ struct EmbeddingBacklog: Sendable {
         progress.complete = nil
     }
 
-    /// Takes one step, and then leaves as much time to everybody else.
+    /// Proposes one step of dropping the vectors of unused models, then sleeps equally long to leave time for other
+    /// writes.
     /// - Returns: whether there was something to drop.
     private func dropUnused(_ progress: inout Progress) async throws -> Bool {
-        let standing = store.modelStanding()
-        let ofMembers = standing.current == nil ? members().flatMap { standing.nodes[$0]?.loaded ?? [] } : []
-        let kept = Set(models.wantedTags(standing) + ofMembers)
+        let status = store.modelStanding()
+        let ofMembers = status.current == nil ? members().flatMap { status.nodes[$0]?.loaded ?? [] } : []
+        let kept = Set(models.wantedTags(status) + ofMembers)
         guard kept != progress.keptTags else { return false }
         let begin = ContinuousClock.now
         let step = try await service.read { (reader) throws(StoreError) in try reader.dropStep(keeping: kept) }

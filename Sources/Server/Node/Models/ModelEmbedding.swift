@@ -4,51 +4,55 @@ import Logging
 import Operations
 import StateMachine
 
-/// Finds and loads the embedding model, or explains why there is none.
-///
-/// If the operator named a model and it cannot be loaded, the node must not start without it.
+/// Lets a `TextEmbedder` serve as the node's embedding model.
 extension TextEmbedder: TextEmbedding {
     public var model: VectorModel { VectorModel(tag: modelTag, dimension: dimension) }
 }
 
-/// Which model a node is to use, until its cluster chooses one.
+/// The embedding model that a node uses until its cluster chooses one.
+///
+/// If the operator named a model and it cannot be loaded, the node refuses to start.
 public enum ModelChoice: Hashable, Sendable {
-    /// The one that the environment names, else the default one if it is there; none if `$MNEME_EMBEDDINGS` is `off`.
+    /// The model named by the environment, otherwise the default model if installed. None if `$MNEME_EMBEDDINGS` is
+    /// `off`.
     case usual
     /// The model is in this directory. If it is missing, the node does not start.
     case directory(String)
-    /// The model of this name, as `mneme model fetch` leaves it. If it is missing, the node does not start.
+    /// The model with this name, as installed by `mneme model fetch`. If it is missing, the node does not start.
     case named(String)
-    /// The node uses no model and recalls by words alone.
+    /// No model: recall uses keyword search only.
     case none
 
-    /// Reads the value of `--model`: a directory that holds weights, else what looks like the name of a model.
+    /// Parses the value of `--model`. A directory that contains weights takes precedence over a model of the same name.
     public init(nameOrDirectory text: String) {
         let isName =
             KnownModel.named(text) != nil || !(text.contains("/") || FileManager.default.fileExists(atPath: text))
         self = isName && !ModelFolders.hasWeights(text) ? .named(text) : .directory(text)
     }
 
-    /// - Throws: when a model that was named, or found in the usual place, cannot be used.
+    /// - Throws: If a model that was named, or found in the default location, cannot be used.
     func open(
         logger: Logger, environment: [String: String] = ProcessInfo.processInfo.environment
     ) throws -> TextEmbedder? {
         let folders = ModelFolders(environment: environment)
         switch resolved(in: environment) {
         case .none:
-            logger.notice("embeddings are off: recall is by words alone (tier keyword)")
+            logger.notice("embeddings are off: recall uses keyword search only (tier keyword)")
             return nil
         case .directory(let path): return try Self.open(path, logger)
         case .named(let name):
             guard let model = KnownModel.named(name), model.role == .embedder else {
                 let names = KnownModel.embedders.map(\.name).joined(separator: ", ")
-                throw ModelProblem("no embedding model is called '\(name)'; there are \(names)")
+                throw ModelProblem("unknown embedding model '\(name)'; the known models are \(names)")
             }
             return try Self.open(model, in: folders, logger)
         case .usual:
             guard let usual = folders.installed(.defaultEmbedder) else {
                 logger.notice(
-                    "there is no embedding model: recall is by words alone (tier keyword); `mneme model fetch` fetches one"
+                    """
+                    no embedding model is installed: recall uses keyword search only (tier keyword); run `mneme model \
+                    fetch` to download one
+                    """
                 )
                 return nil
             }
@@ -56,7 +60,7 @@ public enum ModelChoice: Hashable, Sendable {
         }
     }
 
-    /// What a node with this choice loads when the cluster asks for it.
+    /// The models that this node can load when the cluster selects one.
     func files(logger: Logger, environment: [String: String] = ProcessInfo.processInfo.environment) -> ModelFiles {
         let choice = resolved(in: environment)
         let folders = ModelFolders(environment: environment)
@@ -66,10 +70,13 @@ public enum ModelChoice: Hashable, Sendable {
             open: { tag in
                 guard let model = KnownModel.tagged(tag) else {
                     throw ModelProblem(
-                        "this build does not know it; upgrade the node, or give --model the folder of your own training"
+                        """
+                        this build does not know the model; upgrade the node, or for a custom-trained model pass its \
+                        directory to --model
+                        """
                     )
                 }
-                // A model that is not among the tags is asked for five times a second, so no file is read for it.
+                // A missing model is requested five times a second, so fail before reading any file.
                 guard folders.isWhole(model) else {
                     throw ModelProblem("its files are missing or incomplete; run `mneme model fetch \(model.name)`")
                 }
@@ -80,7 +87,7 @@ public enum ModelChoice: Hashable, Sendable {
 
     private static func open(_ model: KnownModel, in folders: ModelFolders, _ logger: Logger) throws -> TextEmbedder {
         guard let folder = folders.installed(model) else {
-            throw ModelProblem("the model \(model.name) is not here; run `mneme model fetch \(model.name)`")
+            throw ModelProblem("the model \(model.name) is not installed; run `mneme model fetch \(model.name)`")
         }
         return try open(folder, expecting: model, logger)
     }
@@ -94,7 +101,7 @@ public enum ModelChoice: Hashable, Sendable {
         return embedder
     }
 
-    /// What a variable names is named as much as by a flag: then its absence is a mistake.
+    /// Applies the environment variables. A model named by a variable is required, just like one named by a flag.
     private func resolved(in environment: [String: String]) -> ModelChoice {
         guard self == .usual else { return self }
         if environment["MNEME_EMBEDDINGS"] == "off" { return .none }
@@ -104,7 +111,7 @@ public enum ModelChoice: Hashable, Sendable {
     }
 }
 
-/// Why a model that was asked for cannot be used, and what to do.
+/// Explains why a requested model cannot be used, and how to fix that.
 struct ModelProblem: Error, CustomStringConvertible {
     let description: String
 
@@ -112,7 +119,9 @@ struct ModelProblem: Error, CustomStringConvertible {
 
     init(otherWeightsThan model: KnownModel, in folder: String) {
         description =
-            "\(folder)/\(model.weights.name) is not that of \(model.name) (SHA-256 differs); "
-            + "run `mneme model fetch \(model.name)`"
+            """
+            \(folder)/\(model.weights.name) does not match \(model.name) (SHA-256 differs); run `mneme model fetch \
+            \(model.name)`
+            """
     }
 }

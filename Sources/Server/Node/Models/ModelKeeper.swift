@@ -4,12 +4,12 @@ import Raft
 import Service
 import StateMachine
 
-/// Makes a running node follow the cluster's embedding model, and tells the cluster which models the node has.
+/// Keeps a running node on the cluster's embedding model, and reports to the cluster which models the node has.
 ///
-/// It runs on every node. A node without any model says nothing, so it adds no entry to the log.
+/// It runs on every node. A node without any model reports nothing, so it adds no entry to the log.
 struct ModelKeeper: Sendable {
     private static let pause = Duration.milliseconds(200)
-    /// Between two portions of stored vectors apply has its turn.
+    /// The pause between two batches of stored vectors, which lets the apply queue run.
     private static let loadPause = Duration.milliseconds(1)
 
     let nodeID: UInt64
@@ -18,10 +18,10 @@ struct ModelKeeper: Sendable {
     let models: NodeModels
     let clock: any Clock
     let logger: Logger
-    /// Loading waits for the disk and for apply, which the threads of tasks must not.
+    /// Loading blocks on the disk and on the apply queue, so it must not run on the cooperative thread pool.
     private let queue = DispatchQueue(label: "mneme-models")
 
-    /// Until the task is cancelled.
+    /// Runs until the task is cancelled.
     func run() async {
         await withTaskGroup(of: Void.self) { group in
             if !models.isOff { group.addTask { await self.follow() } }
@@ -42,10 +42,10 @@ struct ModelKeeper: Sendable {
                 }
                 while try await blocking({ try store.loadVectors() }) { try await Task.sleep(for: Self.loadPause) }
             } catch {
-                if !Task.isCancelled { logger.warning("the embedding model was not changed yet: \(error)") }
+                if !Task.isCancelled { logger.warning("cannot switch the embedding model yet: \(error)") }
             }
             let before = exchange(&answering, with: models.answering(in: store)?.model.tag)
-            if answering != before { logger.notice("recall now goes by \(answering ?? "words alone")") }
+            if answering != before { logger.notice("recall now uses \(answering ?? "keyword search only")") }
             do { try await Task.sleep(for: Self.pause) } catch { return }
         }
     }
@@ -62,7 +62,7 @@ struct ModelKeeper: Sendable {
                     CommandEnvelope(timeNanoseconds: clock.wallNanoseconds(), command: command),
                     timeoutMilliseconds: 5_000)
             } catch {
-                logger.debug("this node's models are told later: \(error)")
+                logger.debug("cannot report this node's models to the cluster yet: \(error)")
             }
         }
     }

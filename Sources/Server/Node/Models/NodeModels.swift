@@ -1,8 +1,3 @@
-// The embedding models that a node has loaded: the one that answers, and during a change the next one too.
-//
-// The cluster's choice goes before the node's own. A node that cannot load the cluster's model answers by words and
-// goes on serving, because the choice may have been made while it was down.
-
 import Embedding
 import Logging
 import Operations
@@ -11,26 +6,31 @@ import Synchronization
 
 /// The models that a node can load while it runs.
 struct ModelFiles: Sendable {
-    /// Those whose files are there now.
+    /// Returns the tags of the models whose files are currently installed.
     var tags: @Sendable () -> [String] = { [] }
-    var open: @Sendable (_ tag: String) throws -> any TextEmbedding = { throw ModelProblem("\($0) is not here") }
-    /// If the store has vectors of one of these and none of the node's own model, the node takes that one instead.
+    var open: @Sendable (_ tag: String) throws -> any TextEmbedding = { throw ModelProblem("\($0) is not installed") }
+    /// Default models of earlier releases. If the store has vectors of one of these and none of the node's own model,
+    /// the node uses that earlier model instead.
     var formerDefaultTags: [String] = []
-    /// The node is to use no model at all.
+    /// Whether embeddings are turned off on this node.
     var isOff = false
 }
 
+/// The embedding models that a node has loaded: the active one and, during a model change, the next one.
+///
+/// The cluster's choice overrides the node's own. A node that cannot load the cluster's model keeps serving with
+/// keyword search only, because the choice may have been made while it was down.
 final class NodeModels: Sendable {
-    /// Loading reads and hashes the whole file, so one that is wrong is not tried again at once.
+    /// Loading reads and hashes the whole file, so a model that failed to load is retried only after this delay.
     private static let retryPause = Duration.seconds(10)
 
     private struct State {
-        /// The model of the node's own settings.
+        /// The tag of the model that the node's own settings select.
         var ownTag: String?
-        /// That model, until it is let go. One that `files` cannot open again stays.
+        /// That model, until it is released. It is never released if `files` could not open it again.
         var own: (any TextEmbedding)?
         var loaded: [EmbeddingService] = []
-        /// When each model that could not be loaded was last tried, and what stood against it.
+        /// For each model that failed to load: the time of the last attempt and its error.
         var failures: [String: (at: ContinuousClock.Instant, text: String)] = [:]
     }
 
@@ -46,25 +46,25 @@ final class NodeModels: Sendable {
 
     var isOff: Bool { files.isOff }
 
-    /// Loads what a store that is being opened needs.
-    /// - Parameter stored: the models that it has vectors of.
-    func begin(_ standing: ModelStanding, stored: [String]) -> [VectorModel] {
-        let former = files.formerDefaultTags.first { stored.contains($0) && files.tags().contains($0) }
+    /// Loads the required models while the store is being opened.
+    /// - Parameter stored: The tags of the models for which the store has vectors.
+    func begin(_ status: ModelStanding, stored: [String]) -> [VectorModel] {
+        let previous = files.formerDefaultTags.first { stored.contains($0) && files.tags().contains($0) }
         state.withLock { state in
-            guard let former, !stored.contains(state.ownTag ?? "") else { return }
-            state.ownTag = former
+            guard let previous, !stored.contains(state.ownTag ?? "") else { return }
+            state.ownTag = previous
             state.own = nil
         }
-        if let current = standing.current, let own = state.withLock({ $0.ownTag }), own != current {
-            logger.notice("the cluster uses the embedding model \(current), which goes before this node's \(own)")
+        if let current = status.current, let own = state.withLock({ $0.ownTag }), own != current {
+            logger.notice("the cluster uses the embedding model \(current), which overrides this node's \(own)")
         }
-        return load(for: standing).map(\.model)
+        return load(for: status).map(\.model)
     }
 
-    /// Loads the models that are wanted and not loaded yet. That takes up to seconds. One caller at a time.
-    /// - Returns: the wanted ones that are loaded now.
-    func load(for standing: ModelStanding) -> [EmbeddingService] {
-        wantedTags(standing).compactMap { tag in
+    /// Loads any required models that are not loaded yet. This can take seconds, and must not be called concurrently.
+    /// - Returns: The required models that are now loaded.
+    func load(for status: ModelStanding) -> [EmbeddingService] {
+        wantedTags(status).compactMap { tag in
             if let loaded = service(tag) { return loaded }
             guard let embedder = open(tag) else { return nil }
             let service = EmbeddingService(embedder)
@@ -83,7 +83,7 @@ final class NodeModels: Sendable {
             state.withLock { $0.failures[tag] = nil }
             return embedder
         } catch {
-            // Files that are absent are looked for again at once, so that the end of a fetch is seen.
+            // Missing files are checked again without delay, so that a finished download is noticed promptly.
             state.withLock { $0.failures[tag] = (isThere ? .now : .now - Self.retryPause, "\(error)") }
             if failure?.text != "\(error)" {
                 logger.warning("this node cannot use the cluster's embedding model \(tag): \(error)")
@@ -92,7 +92,7 @@ final class NodeModels: Sendable {
         }
     }
 
-    /// Lets go of all models but these, and ends their threads.
+    /// Releases all models except `kept`, and stops their threads.
     func release(allBut kept: [EmbeddingService]) async throws {
         let tags = kept.map(\.model.tag)
         let ownTag = state.withLock { $0.own?.model.tag }
@@ -105,30 +105,30 @@ final class NodeModels: Sendable {
         for service in released { try await service.stop() }
     }
 
-    /// The one that answers comes first.
-    func wantedTags(_ standing: ModelStanding) -> [String] {
+    /// The tags of the models that this node should have loaded, with the active model first.
+    func wantedTags(_ status: ModelStanding) -> [String] {
         guard !isOff else { return [] }
-        let first = answeringTag(standing)
-        return [first, standing.next == first ? nil : standing.next].compactMap { $0 }
+        let first = answeringTag(status)
+        return [first, status.next == first ? nil : status.next].compactMap { $0 }
     }
 
-    private func answeringTag(_ standing: ModelStanding) -> String? { standing.current ?? state.withLock { $0.ownTag } }
+    private func answeringTag(_ status: ModelStanding) -> String? { status.current ?? state.withLock { $0.ownTag } }
 
     private func service(_ tag: String) -> EmbeddingService? {
         state.withLock { $0.loaded.first { $0.model.tag == tag } }
     }
 
-    /// A model, if it is loaded and its vectors are in memory.
+    /// Returns the model with this tag if it is loaded and its vectors are in memory.
     func ready(_ tag: String, in store: MemoryStore) -> EmbeddingService? {
         store.hasVectors(of: tag) ? service(tag) : nil
     }
 
-    /// The model that embeds questions now; nil: recall goes by words alone.
+    /// Returns the model that currently embeds queries, or nil if recall uses keyword search only.
     func answering(in store: MemoryStore) -> EmbeddingService? {
         answeringTag(store.modelStanding()).flatMap { ready($0, in: store) }
     }
 
-    /// What the node tells the cluster of itself. Files that turned out to be wrong do not count.
+    /// The installed and loaded models that this node reports to the cluster. Models that failed to load are excluded.
     func account(in store: MemoryStore) -> ModelStanding.Node {
         let wanted = wantedTags(store.modelStanding())
         let (own, failed) = state.withLock { ($0.own?.model.tag, Set($0.failures.keys)) }

@@ -1,26 +1,29 @@
-// Finds and loads the reranker. It changes no stored data, so every node decides for itself.
-
 import Embedding
 import Foundation
 import Logging
 import Operations
 
+/// Lets a `TextReranker` serve as the node's reranker.
 extension TextReranker: TextReranking {}
 
-/// Whether and how a node reranks.
+/// A node's reranking settings, which also locate and load the reranker.
+///
+/// Reranking changes no stored data, so each node is configured independently.
 public struct RerankerChoice: Hashable, Sendable {
+    /// When the node reranks results.
     public enum Use: String, Sendable, CaseIterable {
-        /// Unless a request says `rerank=false`.
+        /// Rerank unless the request has `rerank=false`.
         case on
-        /// Only if a request says `rerank=true`.
+        /// Rerank only if the request has `rerank=true`.
         case request
         /// The model is not loaded.
         case off
     }
 
-    /// nil: what `$MNEME_RERANK` says, else `on` if the model is there. With `on` or `request` it has to be there.
+    /// If nil, `$MNEME_RERANK` decides, and the default is `on` if a model is installed. `on` and `request` require a
+    /// model.
     public var use: Use?
-    /// A directory, or the name of a known reranker; nil: all that `mneme model fetch` has fetched.
+    /// A directory or the name of a known reranker. Nil loads every reranker that `mneme model fetch` has installed.
     public var directory: String?
     public var options = RerankingService.Options()
 
@@ -29,43 +32,45 @@ public struct RerankerChoice: Hashable, Sendable {
         options.threads = min(4, max(1, ProcessInfo.processInfo.activeProcessorCount / 2))
     }
 
-    /// - Parameter hasEmbedder: the node has a model, or the files of one that its cluster may choose. Without any it
-    ///   reranks only when told to.
-    /// - Throws: when a reranker that was asked for, or found in the usual place, cannot be used.
+    /// - Parameter hasEmbedder: Whether the node has an embedding model, or the files of one that its cluster may
+    ///   choose. Without one, the node reranks only if explicitly configured to.
+    /// - Throws: If a reranker that was requested, or found in the default location, cannot be used.
     func open(
         hasEmbedder: Bool, logger: Logger, environment: [String: String] = ProcessInfo.processInfo.environment
     ) throws -> RerankingService? {
-        let said = try use ?? Self.use(in: environment)
-        guard said != .off, said != nil || directory != nil || hasEmbedder else { return nil }
+        let requested = try use ?? Self.use(in: environment)
+        guard requested != .off, requested != nil || directory != nil || hasEmbedder else { return nil }
         let folders = ModelFolders(environment: environment)
         let rerankers = try load(from: folders, logger)
         let forOtherLanguages = "`mneme model fetch \(KnownModel.multilingualReranker.name)`"
-        guard let usual = rerankers.first else {
+        guard let primary = rerankers.first else {
             let advice =
-                "`mneme model fetch \(KnownModel.defaultReranker.name)` fetches one for English, "
-                + "\(forOtherLanguages) one for other languages"
-            guard said == nil else {
-                throw ModelProblem("reranking was asked for, but there is no reranker; \(advice)")
+                """
+                `mneme model fetch \(KnownModel.defaultReranker.name)` downloads one for English, and \
+                \(forOtherLanguages) one for other languages
+                """
+            guard requested == nil else {
+                throw ModelProblem("reranking was requested, but no reranker is installed; \(advice)")
             }
-            logger.info("there is no reranker; \(advice)")
+            logger.info("no reranker is installed; \(advice)")
             return nil
         }
         var options = options
-        options.isDefault = said != .request
-        options.yieldsToMultilingual = said == nil
+        options.isDefault = requested != .request
+        options.yieldsToMultilingual = requested == nil
         let multilingual = rerankers.first(where: \.isMultilingual)
         let mayBeMultilingual = KnownModel.embedders.contains { $0.isMultilingual && folders.installed($0) != nil }
-        if said == nil, multilingual == nil, mayBeMultilingual {
+        if requested == nil, multilingual == nil, mayBeMultilingual {
             logger.info(
                 """
-                the reranker knows English only, and reads only on request while the multilingual model answers; \
-                \(forOtherLanguages) fetches one for that model
+                the installed reranker supports only English, so it runs only on request while the multilingual \
+                embedding model is active; \(forOtherLanguages) downloads a multilingual reranker
                 """)
         }
-        return RerankingService(usual, multilingual: multilingual, options: options)
+        return RerankingService(primary, multilingual: multilingual, options: options)
     }
 
-    /// - Returns: the one that was named, else all that were fetched, with the English one first.
+    /// - Returns: The named reranker, or else all installed ones with the English one first.
     private func load(from folders: ModelFolders, _ logger: Logger) throws -> [TextReranker] {
         guard let directory else {
             return try [KnownModel.defaultReranker, .multilingualReranker].filter { folders.installed($0) != nil }
@@ -79,7 +84,7 @@ public struct RerankerChoice: Hashable, Sendable {
     private static func load(_ known: KnownModel, from folders: ModelFolders, _ logger: Logger) throws -> TextReranker {
         let advice = "run `mneme model fetch \(known.name)`"
         guard let path = folders.installed(known) else {
-            throw ModelProblem("the reranker \(known.name) is not here; \(advice)")
+            throw ModelProblem("the reranker \(known.name) is not installed; \(advice)")
         }
         let reranker: TextReranker
         do { reranker = try load(path, logger) } catch { throw ModelProblem("\(error); \(advice)") }

@@ -1,20 +1,20 @@
 import Foundation
 import StateMachine
 
-/// How many files and sockets this process may have open, and how they are shared out.
+/// Divides the process's file descriptors between clients and the node itself.
 ///
-/// A node that cannot open a file when it needs one must stop, so clients may never use up what log, database and the
-/// other nodes need. A reserve is set aside for those, and the limit of the process is never lowered.
+/// A node must stop if it cannot open a file that it needs, so clients must never exhaust the descriptors for the log,
+/// the database and other nodes. A reserve is set aside for those. The process's limit is never lowered.
 package enum DescriptorLimit {
-    /// For log segments, database connections, snapshots, other nodes and event loops.
+    /// Descriptors reserved for log segments, database connections, snapshots, other nodes and event loops.
     static let reserve = 192
-    /// With fewer a node does not start.
+    /// The lowest open-file limit with which a node starts.
     package static let limitMin = 2 * reserve
 
     struct TooLow: Error, CustomStringConvertible {
         var limit: Int
         var description: String {
-            "the limit of open files is \(limit); a node needs at least \(limitMin) (see ulimit -n)"
+            "the open file limit is \(limit); a node needs at least \(limitMin) (see ulimit -n)"
         }
     }
 
@@ -25,7 +25,7 @@ package enum DescriptorLimit {
         if limit.rlim_cur < limit.rlim_max {
             var raised = limit
             raised.rlim_cur = raised.rlim_max
-            // Where the system does not grant it, what it granted before still holds.
+            // If the limit cannot be raised, the current limit still applies.
             if setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &raised) == 0 { limit = raised }
         }
         let available = Int(clamping: limit.rlim_cur)
@@ -33,6 +33,6 @@ package enum DescriptorLimit {
         return min(wanted, available - reserve - 2 * pinnedReadsMax(connections: available - reserve))
     }
 
-    /// How many large answers may keep a connection to the database, which takes two descriptors.
+    /// The maximum number of large responses that may each hold a database connection, which uses two descriptors.
     static func pinnedReadsMax(connections: Int) -> Int { min(StoreOptions().pinnedReadsMax, connections / 16) }
 }

@@ -1,16 +1,16 @@
 import Foundation
 import JSON
-/// Writes lines to a descriptor on a thread of its own, so that a reader that stops holds up nobody else.
-///
-/// The descriptor stays blocking, because `O_NONBLOCK` would also change it for every process that shares it, and does
-/// nothing for a file on a disk that hangs. Lines that find no room or cannot be written are dropped and counted.
 import Posix
 import Synchronization
 
+/// Writes lines to a file descriptor on a dedicated thread, so that a stalled reader cannot block the callers.
+///
+/// The descriptor stays blocking: `O_NONBLOCK` would also affect every process that shares it, and has no effect for a
+/// file on a hung disk. Lines that do not fit in the buffer or cannot be written are dropped and counted.
 final class LineWriter: TextOutputStream, Sendable {
     private struct State {
         var lines: [String] = []
-        /// This includes the lines that the thread has taken and not written yet.
+        /// The bytes not yet written, including the lines that the thread has already dequeued.
         var waitingBytes = 0
         var droppedLines: UInt64 = 0
         var reportedLines: UInt64 = 0
@@ -33,7 +33,7 @@ final class LineWriter: TextOutputStream, Sendable {
 
     var droppedLines: UInt64 { state.withLock { $0.droppedLines } }
 
-    /// - Parameter line: ends with its line break.
+    /// - Parameter line: The text, including its trailing newline.
     func write(_ line: String) {
         state.withLock { state in
             guard state.waitingBytes + line.utf8.count <= waitingBytesMax else {
@@ -48,7 +48,7 @@ final class LineWriter: TextOutputStream, Sendable {
         }
     }
 
-    /// Blocks until no line waits any more, or until the deadline.
+    /// Blocks until all queued lines are written or the deadline passes.
     func drain(until deadline: DispatchTime) { _ = unwritten.wait(timeout: deadline) }
 
     private func run() {
@@ -62,7 +62,7 @@ final class LineWriter: TextOutputStream, Sendable {
                 }
             }
             let gap = state.withLock { $0.droppedLines - $0.reportedLines }
-            if gap > 0, put("mneme: \(gap) lines were dropped because this output did not take them\n") {
+            if gap > 0, put("mneme: \(gap) lines were dropped because this output was blocked or failed\n") {
                 state.withLock { $0.reportedLines += gap }
             }
             unwritten.leave()

@@ -2,23 +2,25 @@ import Foundation
 import Logging
 import Synchronization
 
-/// Why a node stopped in order.
+/// The reason for a node's graceful shutdown.
 public enum NodeEnd: Hashable, Sendable {
-    /// It was told to.
+    /// The node was asked to stop.
     case stopped
-    /// The cluster removed it while it ran: it has nothing more to do.
+    /// The cluster removed the node while it was running.
     case removed
-    /// The cluster does not take this node, and starting it again would not change that; says what would.
+    /// The cluster rejects this node, and a restart would not help. The message says how to fix it.
     case refused(String)
 
     static let removedText =
-        "this node was removed from the cluster. Ids are never used twice: to take part again, join as a new node "
-        + "with an empty directory (mneme serve --join)"
+        """
+        this node was removed from the cluster. Node IDs are never reused: to take part again, join as a new node with \
+        an empty directory (mneme serve --join)
+        """
 }
 
-/// The first reason to stop that comes from inside the node.
+/// Delivers the first reason to stop that arises inside the node.
 ///
-/// The reason is kept, so that it is not lost if it comes before anybody asks for it.
+/// The reason is stored, so that it is not lost if it arrives before `value()` is called.
 final class EndSignal: Sendable {
     private struct State {
         var end: NodeEnd?
@@ -28,22 +30,22 @@ final class EndSignal: Sendable {
     private let removed = Atomic<Bool>(false)
     private let logger: Logger
 
-    /// Whether the cluster removed this node: nobody answers it any more.
+    /// Whether the cluster removed this node. The other members no longer respond to it.
     var isRemoved: Bool { removed.load(ordering: .relaxed) }
 
     init(logger: Logger) { self.logger = logger }
 
-    /// Ends the process without an orderly stop: nothing may be answered or acknowledged any more. What is on the
-    /// disk is what a restart begins with.
-    /// - Parameter isFinal: starting again would not change it, so a supervisor should not.
+    /// Exits immediately without a graceful shutdown, so that nothing more is served or acknowledged. A restart
+    /// recovers from the disk.
+    /// - Parameter isFinal: Whether a restart cannot help. The exit code is then 78 instead of 70, for the supervisor.
     func stopAtOnce(_ reason: String, isFinal: Bool = false) -> Never {
         logger.critical("stopping at once: \(reason)")
-        // The other lanes run on meanwhile, so the wait is short.
+        // Wait only briefly, because the other queues keep running meanwhile.
         NodeOutput.drain(milliseconds: 500)
         _exit(isFinal ? 78 : 70)
     }
 
-    /// Any thread; later calls change nothing.
+    /// Requests a graceful shutdown. It can be called from any thread, and only the first call has an effect.
     func end(_ end: NodeEnd) {
         let (isFirst, waiter) = state.withLock { state -> (Bool, CheckedContinuation<NodeEnd?, Never>?) in
             guard state.end == nil else { return (false, nil) }
@@ -57,18 +59,18 @@ final class EndSignal: Sendable {
         waiter?.resume(returning: end)
     }
 
-    /// Waits for a reason; one waiter only.
-    /// - Returns: nil when the task was cancelled.
+    /// Waits for a reason to stop. Only one task may wait at a time.
+    /// - Returns: Nil if the task was cancelled.
     func value() async -> NodeEnd? {
         await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
-                let answer: NodeEnd?? = state.withLock { state in
+                let result: NodeEnd?? = state.withLock { state in
                     if let end = state.end { return .some(end) }
                     if Task.isCancelled { return .some(nil) }
                     state.waiter = continuation
                     return nil
                 }
-                if let answer { continuation.resume(returning: answer) }
+                if let result { continuation.resume(returning: result) }
             }
         } onCancel: {
             let waiter = state.withLock { state in

@@ -1,23 +1,24 @@
 import Foundation
 import Logging
 
-/// The standard output and standard error of a node. Neither can block it.
+/// A node's standard output and standard error. Writing to them never blocks the node.
 public enum NodeOutput {
     private static let log = LineWriter(descriptor: STDERR_FILENO)
     private static let announcements = LineWriter(descriptor: STDOUT_FILENO)
 
+    /// Returns a logger that writes to standard error without blocking.
     public static func logger(label: String) -> Logger {
         Logger(label: label, factory: { StreamLogHandler(label: $0, stream: log) })
     }
 
-    /// Gives the last lines a moment to get out before the process ends.
+    /// Waits up to `milliseconds` for queued lines to be written. Call it before the process exits.
     public static func drain(milliseconds: Int = 1_000) {
         let deadline = DispatchTime.now() + .milliseconds(milliseconds)
         announcements.drain(until: deadline)
         log.drain(until: deadline)
     }
 
-    /// Prints a line to standard output. Where both outputs lead to one reader, it follows what was logged before.
+    /// Prints a line to standard output. It first drains the log, to keep the order when both outputs go to one reader.
     static func announce(_ line: String) {
         log.drain(until: .now() + .milliseconds(100))
         announcements.write(line + "\n")
@@ -25,7 +26,7 @@ public enum NodeOutput {
 
     static func metricsText(nodeID: UInt64) -> String {
         """
-        # HELP mneme_log_lines_dropped_total Lines that standard error did not take.
+        # HELP mneme_log_lines_dropped_total Log lines dropped because standard error was blocked or failed.
         # TYPE mneme_log_lines_dropped_total counter
         mneme_log_lines_dropped_total{node="\(nodeID)"} \(log.droppedLines)
 

@@ -1,18 +1,17 @@
 import Foundation
 import Raft
 
-/// The directory of one node: `log/` for consensus, with `members` (how it came to its cluster) in it, and `store/` for
-/// the database.
+/// A node's data directory: `log/` holds the Raft log and the bootstrap record (`members`), and `store/` the database.
 ///
-/// The directory is checked to belong to this node and cluster. What is found there is left unchanged, except that the
-/// addresses of founders may change while nothing is replicated yet.
+/// Opening it checks that it belongs to this node and cluster. An existing bootstrap record changes only when this node
+/// gets a new address, or when the initial members' addresses are corrected before anything is replicated.
 struct DataDirectory {
     var storePath: String
     var logDisk: PosixDisk
     let logSyncs = SyncTimes()
     var identity: LogIdentity
     var storage: NodeStorage
-    /// What `members` says; nil before `settle` for a directory that has none.
+    /// The contents of the `members` file. In a new directory it is nil until `reconcile` is called.
     private var recorded: Founding?
 
     struct Problem: Error, CustomStringConvertible {
@@ -25,7 +24,7 @@ struct DataDirectory {
         let identity = try LogIdentity.readOrFound(
             disk: disk, clusterID: configuration.clusterIDBytes, nodeID: NodeID(configuration.nodeID),
             random: { UInt64.random(in: .min ... .max) })
-        // On a full disk their room is what lets the store open.
+        // On a full disk, removing the spare log segments frees the space that the store needs to open.
         try WriteAheadLog.removeSpares(disk: disk)
         var directory = DataDirectory(
             storePath: "\(root)/store", logDisk: disk, identity: identity, storage: NodeStorage(configuration))
@@ -33,8 +32,8 @@ struct DataDirectory {
         return directory
     }
 
-    /// How the directory at `root` came to its cluster, without opening anything for writing.
-    /// - Returns: nil when there is no such directory yet.
+    /// Reads the bootstrap record of the directory at `root`, without opening anything for writing.
+    /// - Returns: Nil if the directory has no record yet.
     static func founding(at root: String, nodeID: UInt64) throws -> Founding? {
         if let problem = RestorePlace.unfinished(root) { throw Problem(description: problem) }
         let path = "\(root)/log/\(Founding.fileName)"
@@ -49,23 +48,23 @@ struct DataDirectory {
         guard try disk.exists(Founding.fileName) else { return nil }
         let file = try disk.open(Founding.fileName, mode: .readOnly)
         defer { file.close() }
-        // 64 members of 320 bytes fit in a third of it.
+        // 64 members of 320 bytes each take a third of this size.
         let bytes = try file.read(atBytes: 0, count: 65_536)
         return try Founding.decode(bytes, path: "\(disk.path)/\(Founding.fileName)", nodeID: nodeID)
     }
 
-    /// Brings together what the command line says, what the directory was founded with, and what is replicated.
+    /// Reconciles the command line, the directory's bootstrap record and the replicated configuration.
     ///
-    /// - Parameter replicated: the configuration that the state machine holds; nil while none was applied.
-    /// - Returns: notes for the log.
-    /// - Throws: `Problem` for a contradiction that is certain.
+    /// - Parameter replicated: The configuration in the state machine, or nil if none has been applied yet.
+    /// - Returns: Warnings to log.
+    /// - Throws: `Problem` if they definitely contradict each other.
     mutating func settle(_ configuration: ServeConfiguration, replicated: Configuration?) throws -> [String] {
         let wanted = configuration.founding
         if replicated == nil, !wanted.isJoining, wanted.members.count > 1,
             let unreachable = wanted.members.first(where: { $0.address == nil })
         {
             throw Problem(
-                description: "the address of node \(unreachable.id) is not known: name every founder by --peer")
+                description: "the address of node \(unreachable.id) is unknown: list every initial member with --peer")
         }
         guard let recorded else {
             try write(wanted)
@@ -74,7 +73,7 @@ struct DataDirectory {
         if replicated != nil || !configuration.peersWereNamed, let own = wanted.ownAddress,
             let before = recorded.ownAddress, own != before
         {
-            // The next start needs no flag for it.
+            // Save the new address, so that the next start does not need the flag.
             var moved = recorded
             moved.move(to: own)
             try write(moved)
@@ -87,36 +86,46 @@ struct DataDirectory {
         guard recorded.isJoining || wanted.members.map(\.id) == recorded.members.map(\.id) else {
             throw Problem(
                 description:
-                    "--data-dir \(configuration.dataDirectory) was founded by nodes \(names(recorded.members)), "
-                    + "but --peer names nodes \(names(wanted.members)); --peer only founds a cluster. Start with the "
-                    + "founders, then use mneme cluster add and mneme cluster remove")
+                    """
+                    --data-dir \(configuration.dataDirectory) was bootstrapped with nodes \(names(recorded.members)), \
+                    but --peer lists nodes \(names(wanted.members)); --peer only sets the initial members. Start with \
+                    the original members, then use mneme cluster add and mneme cluster remove
+                    """
+            )
         }
-        // Nobody has agreed on the addresses yet: they may still be put right.
+        // No configuration is replicated yet, so the addresses can still be corrected.
         if !recorded.isJoining, wanted != recorded { try write(wanted) }
         return []
     }
 
-    /// Right behind a translation of addresses, and a node that nobody finds otherwise.
+    /// Warns if the listen port differs from the advertised one. That is correct behind NAT, but otherwise makes the
+    /// node unreachable.
     private func otherPort(_ configuration: ServeConfiguration) -> [String] {
         guard let listen = configuration.listen, let own = configuration.founding.ownAddress, listen.port != own.port
         else { return [] }
         return [
-            "this node listens on port \(listen.port), and the other nodes dial \(own): if that does not lead here, start "
-                + "with --advertise HOST:PORT"
+            """
+            this node listens on port \(listen.port), but the other nodes dial \(own): if that address does not reach \
+            this node, start it with --advertise HOST:PORT
+            """
         ]
     }
 
-    /// What `--peer` says against what the cluster agreed on: who belongs to it is the cluster's to say.
+    /// Compares `--peer` with the replicated configuration, which alone determines membership, and returns warnings.
     private func compare(_ wanted: Founding, _ replicated: Configuration) throws -> [String] {
-        let strangers = wanted.members.filter { !replicated.isMember(NodeID($0.id)) }
+        let nonMembers = wanted.members.filter { !replicated.isMember(NodeID($0.id)) }
         let isAlone = replicated.hasQuorum { $0 == identity.nodeID }
-        // Alone it decides who is a member, so nobody can have added one that it has not heard of.
-        if let stranger = strangers.first(where: { replicated.isFree(NodeID($0.id)) }), isAlone {
+        // A node that is a quorum on its own takes part in every change, so it cannot have missed an added member.
+        if let stranger = nonMembers.first(where: { replicated.isFree(NodeID($0.id)) }), isAlone {
             throw Problem(
-                description: "--peer names node \(stranger.id), which never was a member of this cluster; --peer only "
-                    + "founds a cluster. Start node \(stranger.id) with --join and this one without --peer")
+                description:
+                    """
+                    --peer lists node \(stranger.id), which was never a member of this cluster; --peer only sets the \
+                    initial members. Start node \(stranger.id) with --join and this node without --peer
+                    """
+            )
         }
-        var notes = strangers.map { "--peer names node \($0.id), which the cluster does not have as a member: ignored" }
+        var notes = nonMembers.map { "ignoring node \($0.id) in --peer: it is not a member of the cluster" }
         for member in replicated.members {
             guard let named = wanted.members.first(where: { $0.id == member.id.rawValue })?.address,
                 "\(named)" != member.address
@@ -124,24 +133,24 @@ struct DataDirectory {
             let known = member.address.isEmpty ? "no address" : member.address
             let (who, then) =
                 member.id == identity.nodeID
-                ? ("this node", "the other nodes are told")
-                : ("node \(member.id.rawValue)", "this node dials the former")
-            notes.append("--peer says that \(who) is at \(named), the cluster knows it at \(known): \(then)")
+                ? ("this node", "the other nodes will be notified")
+                : ("node \(member.id.rawValue)", "this node dials the --peer address")
+            notes.append("--peer gives \(named) for \(who), but the cluster configuration has \(known): \(then)")
         }
         return notes
     }
 
-    private mutating func write(_ founding: Founding) throws {
-        try Self.write(founding, disk: logDisk)
-        recorded = founding
+    private mutating func write(_ bootstrap: Founding) throws {
+        try Self.write(bootstrap, disk: logDisk)
+        recorded = bootstrap
     }
 
-    /// Whole or not at all: written beside, then renamed into place.
-    static func write(_ founding: Founding, disk: PosixDisk) throws {
+    /// Writes the record atomically, through a temporary file and a rename.
+    static func write(_ bootstrap: Founding, disk: PosixDisk) throws {
         let name = Founding.fileName
         let file = try disk.open("\(name).new", mode: .createIfMissing)
         try file.truncate(toBytes: 0)
-        try file.write(founding.encoded(), atBytes: 0)
+        try file.write(bootstrap.encoded(), atBytes: 0)
         try file.sync()
         file.close()
         try disk.rename("\(name).new", to: name)

@@ -1,14 +1,15 @@
 import Raft
 
-/// What a data directory shows about its cluster before a node opens it, for comparison with the target of `--join`.
+/// Information about a data directory's cluster, read before a node opens it, to compare with the target of `--join`.
 public struct ExistingDirectory: Sendable {
     private let path: String
-    /// Of this directory and of those it has met.
+    /// The incarnations of this directory and of the peers that it has connected to.
     public private(set) var incarnations: Set<UInt64>
-    /// It was started as a founder, but never voted or received an entry. This is what remains when a node that lost
-    /// its disk is started with its old flags.
+    /// Whether the node started as an initial member but never voted or received an entry. This happens when a node
+    /// that lost its disk is started with its old flags.
     public private(set) var isUnusedFounder = false
 
+    /// Inspects the directory at `path` without modifying it. A corrupt log is not an error here.
     public init(path: String, founding: Founding) {
         self.path = path
         incarnations = NodeRebuild.knownIncarnations(in: path)
@@ -18,20 +19,20 @@ public struct ExistingDirectory: Sendable {
             incarnations.insert(identity.incarnation)
             isUnusedFounder = try !founding.isJoining && RunCounter.isUnused(disk)
         } catch {
-            // The start that follows reports the damage, with the file and the offset.
+            // The node's start-up reports the corruption, with the file and the offset.
             return
         }
     }
 
     /// Moves the directory out of the way of a new node, without deleting it.
-    /// - Returns: where it is now.
+    /// - Returns: The directory's new path.
     public func setAside() throws -> String? {
         let directory = try SetAsideCheck.run(path)
         try WriteAheadLog.removeSpares(disk: PosixDisk(path: "\(directory)/log"))
         return try DirectorySetAside.run(directory)
     }
 
-    /// Whether `mneme restore` made this name, by adding a suffix.
+    /// Whether the name ends in the suffix that `mneme restore` adds.
     public static func isRestored(clusterName: String) -> Bool {
         DirectoryRestore.baseName(of: clusterName) != clusterName
     }

@@ -1,7 +1,8 @@
 import Raft
 
-/// Judges a node's `log/` as a start would, without changing it: the segments, and the small files beside them.
+/// Validates a node's `log/` as start-up would, without modifying it: the segments and the metadata files next to them.
 public enum LogCheck {
+    /// Inspects the log directory at `path`. Corruption is reported in the result, not thrown.
     public static func inspect(path: String) throws(DiskError) -> LogInspection {
         let disk = try PosixDisk(path: path, access: .inspect)
         var report = LogInspector.inspect(disk: disk)

@@ -1,19 +1,22 @@
 import Raft
 import StateMachine
 
-/// Puts a damaged data directory aside and founds an empty one for a node that the cluster took in as its replacement.
+/// Replaces a damaged data directory with an empty one, for a node that the cluster has added as its replacement.
 ///
-/// The old directory is set aside first and never deleted. Then the new one is founded, and last it is written down how
-/// it came to the cluster.
+/// The old directory is first set aside, and is never deleted. Then the new log is created, and the bootstrap record is
+/// written last.
 public enum NodeRebuild {
+    /// The result of a rebuild.
     public struct Outcome: Hashable, Sendable {
-        /// Where the old directory is now; nil when an earlier call had put it aside already.
+        /// The old directory's new path, or nil if an earlier call had already set it aside.
         public var setAside: String?
         public var nodeID: UInt64
     }
 
-    /// The incarnations of a directory and of those it has met. They are random, so no other cluster has one of them.
-    /// - Returns: nothing for a directory that has met nobody, such as one that was wiped, or that no longer tells.
+    /// Returns the incarnations of a directory and of the peers it has connected to. They are random, so they identify
+    /// the cluster.
+    /// - Returns: An empty set if the directory never connected to a peer, as after a wipe, or if its records are
+    ///   unreadable.
     public static func knownIncarnations(in dataDirectory: String) -> Set<UInt64> {
         var known: Set<UInt64> = []
         do {
@@ -22,17 +25,18 @@ public enum NodeRebuild {
             if !known.isEmpty, let own = try LogIdentity.read(disk: disk) { known.insert(own.incarnation) }
             return known
         } catch {
-            // Damage is why the directory is rebuilt.
+            // Corruption is expected: it is the reason for the rebuild.
             return known
         }
     }
 
-    /// Cut short anywhere and called again with the same founding, it ends the same.
-    /// - Parameter configuration: of a node that joins, with the id that the cluster gave it.
-    /// - Throws: naming file and reason; before anything was changed when the directory is another cluster's.
+    /// Rebuilds the directory. After an interruption, calling it again with the same bootstrap record gives the same
+    /// result.
+    /// - Parameter configuration: The configuration of a joining node, with the ID that the cluster assigned.
+    /// - Throws: An error with the file and the reason. A directory of another cluster is rejected before any change.
     public static func run(_ configuration: ServeConfiguration) throws -> Outcome {
         let root = configuration.dataDirectory
-        // They hold only zeros, and the new directory may need their room.
+        // Spare log segments contain only zeros, and the new directory may need their space.
         if NodeStorage.spareBytes(in: root) > 0 { try WriteAheadLog.removeSpares(disk: PosixDisk(path: "\(root)/log")) }
         let logOptions = NodeStorage.foundingOptions(in: root, segmentBytesMax: configuration.segmentBytes)
         let outcome = try DirectoryRebuild.run(

@@ -6,14 +6,14 @@ import RaftAdapter
 import Service
 import StateMachine
 
-/// Measures a data directory: once at the start for its budget, and later for status and metrics.
+/// Measures a data directory's disk usage: at start-up to set its budget, and later for the status and the metrics.
 struct NodeStorage: Sendable {
     private typealias Sizes = [StorageReport.Part: UInt64]
 
     let budget: StorageBudget
     private let root: String
     private let checkpointBytes: Int
-    /// Listing a directory can wait for the disk, which an event loop must not.
+    /// Listing a directory can block on the disk, so it must not run on an event loop.
     private let queue = DispatchQueue(label: "mneme-storage")
 
     init(_ configuration: ServeConfiguration) {
@@ -22,27 +22,29 @@ struct NodeStorage: Sendable {
         checkpointBytes = budget.fit(configuration.nodeOptions).checkpointBytes
     }
 
-    /// Options for founding a log in `root`, where all that is there already stays.
+    /// Returns the options for a new log in `root`, sized to the free space only, because the existing files stay.
     static func foundingOptions(in root: String, segmentBytesMax: Int) -> LogOptions {
         StorageBudget(roomBytes: freeBytes(near: "\(root)/log"), segmentBytesMax: segmentBytesMax).fit(LogOptions())
     }
 
-    /// A file system that does not tell is taken to be large.
+    /// Returns the free space at `path` or its nearest existing ancestor. If that is unknown, it returns a very large
+    /// value.
     static func freeBytes(near path: String) -> UInt64 {
         var path = path
         while path != ".", path != "/", access(path, F_OK) != 0 { path = RestorePlace.parent(of: path) }
         return PosixStoreFiles().freeBytes(path) ?? 1 << 50
     }
 
-    /// Where log and store have a volume each, the smaller one decides.
+    /// Returns the disk space available to this node: its files plus the free space. If log and store are on different
+    /// volumes, the smaller one counts.
     private static func roomBytes(_ root: String) -> UInt64 {
-        var rooms: [dev_t: UInt64] = [:]
+        var capacities: [dev_t: UInt64] = [:]
         for path in ["\(root)/log", "\(root)/store"] {
             var status = stat()
             guard stat(path, &status) == 0 || stat(root, &status) == 0 else { continue }
-            rooms[status.st_dev, default: freeBytes(near: path)] += sizes(in: [path]).values.reduce(0, +)
+            capacities[status.st_dev, default: freeBytes(near: path)] += sizes(in: [path]).values.reduce(0, +)
         }
-        return rooms.values.min() ?? freeBytes(near: root)
+        return capacities.values.min() ?? freeBytes(near: root)
     }
 
     static func spareBytes(in root: String) -> UInt64 { sizes(in: ["\(root)/log"])[.spares, default: 0] }
@@ -51,7 +53,7 @@ struct NodeStorage: Sendable {
         var sizes = Sizes()
         var open = directories
         while let directory = open.popLast() {
-            // What is removed meanwhile takes no room.
+            // A directory that was removed in the meantime uses no space.
             for name in (try? PosixStoreFiles().names(in: directory)) ?? [] {
                 var status = stat()
                 if name.hasPrefix("generation-") {
@@ -84,8 +86,8 @@ struct NodeStorage: Sendable {
         let room = gauges.current.storage
         let sizes = Self.sizes(in: ["\(root)/log", "\(root)/store"])
         let free = min(Self.freeBytes(near: "\(root)/log"), Self.freeBytes(near: "\(root)/store"))
-        // These parts have no size of their own. They may grow until only their margin is free.
-        func reach(_ part: StorageReport.Part, marginBytes: UInt64) -> UInt64 {
+        // These parts have no fixed budget. They may grow until only their safety margin is free.
+        func growthLimit(_ part: StorageReport.Part, marginBytes: UInt64) -> UInt64 {
             sizes[part, default: 0] + free - min(free, marginBytes)
         }
         var report = StorageReport()
@@ -98,18 +100,18 @@ struct NodeStorage: Sendable {
         report.budgetBytes[.log] = log.keepBytesMax + UInt64(clamping: checkpointBytes + 2 * log.segmentBytes)
         report.budgetBytes[.spares] = UInt64((1 + log.reserveSegments) * log.segmentBytes)
         report.budgetBytes[.writeAhead] = UInt64(store.pinnedWALBytesMax)
-        report.budgetBytes[.database] = reach(.database, marginBytes: log.lowMarkBytes)
-        report.budgetBytes[.snapshots] = reach(.snapshots, marginBytes: store.snapshotMarginBytes)
-        report.budgetBytes[.vectors] = reach(.vectors, marginBytes: UInt64(store.vectorMarginBytes))
+        report.budgetBytes[.database] = growthLimit(.database, marginBytes: log.lowMarkBytes)
+        report.budgetBytes[.snapshots] = growthLimit(.snapshots, marginBytes: store.snapshotMarginBytes)
+        report.budgetBytes[.vectors] = growthLimit(.vectors, marginBytes: UInt64(store.vectorMarginBytes))
         if let room, room.isLow {
-            report.problems = ["the disk is nearly full, and takes no new writes: \(room.words)"]
+            report.problems = ["the disk is nearly full, so new writes are refused: \(room.words)"]
         }
         report.problems += gauges.problems.current.map(\.text)
         return report
     }
 
-    /// Logs the budget, and returns gauges that log what becomes of it.
-    /// - Parameter isAlone: a cluster of one makes no snapshots.
+    /// Logs the storage budget, and returns gauges that log storage problems as they appear and clear.
+    /// - Parameter isAlone: Whether this is a single-node cluster, which needs no space for snapshots.
     func makeGauges(isAlone: Bool, logger: Logger) -> NodeGauges {
         let problems = StorageProblems { text, isWarning in logger.log(level: isWarning ? .warning : .info, "\(text)") }
         let gauges = NodeGauges(problems: problems)
@@ -119,9 +121,10 @@ struct NodeStorage: Sendable {
             let budget = report.budgetBytes[part, default: 0]
             return "\(part.rawValue) \(bytes >> 20) of \(budget >> 20) MiB (\(report.percent(budget))%)"
         }
-        logger.info("storage budget for \(report.roomBytes >> 20) MiB of room: \(parts.joined(separator: ", "))")
+        logger.info("storage budget for \(report.roomBytes >> 20) MiB of disk space: \(parts.joined(separator: ", "))")
         if !isAlone, report.budgetBytes[.snapshots, default: 0] < report.bytes[.database, default: 0] {
-            logger.warning("\(root) has no room for a second copy of its database, so snapshots will have to wait")
+            logger.warning(
+                "\(root) has too little free space for a second copy of its database, so snapshots will be delayed")
         }
         return gauges
     }

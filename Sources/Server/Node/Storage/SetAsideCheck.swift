@@ -1,16 +1,18 @@
 import Foundation
 import Raft
 
-/// Whether a data directory can be put aside and founded anew, asked before the cluster takes in a node in its place.
+/// Checks that a data directory can be set aside and recreated, before the cluster is asked to add a replacement node.
 ///
 /// The check changes nothing.
 public enum SetAsideCheck {
+    /// The reason that the directory cannot be set aside.
     public struct Problem: Error, Sendable, CustomStringConvertible {
         public var description: String
     }
 
-    /// - Parameter path: as it was typed: it may be a link, or `.`.
-    /// - Returns: the directory itself; `path` when there is none.
+    /// Runs the check.
+    /// - Parameter path: The path as the user typed it. It may be a symbolic link, or `.`.
+    /// - Returns: The resolved path, or `path` if it does not exist.
     public static func run(_ path: String) throws -> String {
         var information = stat()
         guard lstat(path, &information) == 0 else { return path }
@@ -19,7 +21,7 @@ public enum SetAsideCheck {
         }
         defer { free(resolved) }
         let directory = String(cString: resolved)
-        // Released at once: this only asks whether a node runs there.
+        // The lock is released at once. Taking it only checks that no node is running there.
         _ = try DirectoryHold(path: "\(directory)/log")
         for part in [directory, "\(directory)/log", "\(directory)/store"] where access(part, W_OK | X_OK) != 0 {
             let code = errno
@@ -32,8 +34,11 @@ public enum SetAsideCheck {
         guard roomBytes >= neededBytes else {
             throw Problem(
                 description:
-                    "\(path) has no room for a new log: \(neededBytes) bytes are needed, \(roomBytes) are free. "
-                    + "Nothing was changed")
+                    """
+                    \(path) has too little free space for a new log: \(neededBytes) bytes are needed, \(roomBytes) are \
+                    free. Nothing was changed
+                    """
+            )
         }
         return directory
     }

@@ -1,12 +1,8 @@
-// The log's disk, with a stopwatch around each sync.
-//
-// No write is faster than a sync, so this is the first number to look at when writes are slow. It is measured here,
-// because consensus reads no clock but the one it is given.
-
 import API
 import Raft
 import Synchronization
 
+/// A thread-safe histogram of log sync durations.
 final class SyncTimes: Sendable {
     private let histogram = Mutex(DurationHistogram())
 
@@ -15,6 +11,10 @@ final class SyncTimes: Sendable {
     fileprivate func add(_ duration: Duration) { histogram.withLock { $0.add(duration) } }
 }
 
+/// Wraps the log's disk and times each file sync.
+///
+/// No write is faster than a sync, so this is the first metric to check when writes are slow. It is measured here
+/// because the Raft module reads only the clock that it is given.
 final class TimedDisk: Disk {
     private let disk: any Disk
     private let syncs: SyncTimes
