@@ -1,5 +1,4 @@
-// Times are part of the store's surface; they live in a target of their own, because clients and files have them too.
-
-/// Signatures are shared with clients in the same way.
+// Re-exports the timestamp and signature types that appear in the store's API. They are in separate targets because
+// clients and file formats use them too.
 @_exported import MnemeCrypto
 @_exported import TextFormats

@@ -1,14 +1,14 @@
-/// What a command sees while it is applied: the open transaction, the counters, the digest.
+/// The state that a command is applied to: the open transaction, the counters and the digest.
 ///
 /// The context holds the working copy of the counters between BEGIN and COMMIT. Every replica must reach the same
-/// state, so nothing here may read a clock, draw a random number, or look at where a batch begins or ends.
+/// state, so apply must not read a clock, use random numbers, or depend on batch boundaries.
 final class ApplyContext {
     let database: Database
     let statements: ApplyStatements
     var digest: StateDigest
     var meta: Meta
     var keptOutcomes: OutcomeLedger
-    /// Rows of small tables, so that what is not used costs no query.
+    /// Cached row counts of small tables, so that an unused feature costs no query.
     var standardsCount: Int64 = 0
     var subscriptionsCount: Int64 = 0
     var deliveriesCount: Int64 = 0
@@ -22,41 +22,41 @@ final class ApplyContext {
     var models = ModelStanding()
     var keys = KeyRing()
     var publishedKeys: PublishedKeys?
-    /// No key with a subscription ends before this time.
+    /// No key that owns a subscription expires before this time.
     var subscriptionsCheckNanoseconds = Int64.min
-    /// The key, signature and message that were last found to fit, because one write asks several times.
+    /// The last public key, signature and message that verified, cached because one write checks them several times.
     var lastValidSignature: [[UInt8]] = []
-    /// What came with the command being applied.
+    /// The vectors attached to the command being applied.
     private(set) var vectors: TextVectors?
-    /// Who asked for it, as far as anybody said.
+    /// The agent that sent the command, if known.
     var caller: String?
-    /// What its request says beyond the command.
+    /// The options of the command being applied.
     var terms = CommandTerms()
     var admission = Admission()
-    /// What `countRemoval` has counted for this command, and for all commands.
+    /// The cost that `countRemoval` has counted for this command, and for all commands of this context.
     var stepBytes = 0
     var removedBytes = 0
-    /// Whether what is being stored is told to subscribers.
+    /// Whether the memory being stored triggers a webhook event.
     var isAnnounced = false
-    /// The other store that told of what is being applied.
+    /// The peer that the change being applied came from, or nil for a local change.
     var origin: String?
-    /// The changes of this transaction wait here for whoever keeps indexes in memory.
+    /// The row changes of this transaction, collected for the in-memory indexes.
     var changes: [RowChange] = []
     /// Written by `finishBatch`, before COMMIT.
     var textChanges = TextIndexChanges()
-    /// The texts that a batch writes, gathered while its transaction may stay open. Renaming or removing a row sets it
-    /// to nil, because a list of texts cannot say that.
+    /// The texts written by a batch, collected while its transaction may stay open. Renaming or removing a row sets
+    /// this to nil, because the list cannot represent those changes.
     var writtenTexts: [(row: Int64, memory: Memory)]?
     /// nil unless stored rows are being migrated.
     var nextTextIndex: NextTextIndex?
-    /// Whether the text index that was replaced is still there.
+    /// Whether pages of the replaced full-text index still have to be deleted.
     var hasFormerTextIndex = false
     private var digests: [RecentDigests.Entry] = []
     /// Index of the entry being applied.
     private(set) var index: UInt64 = 0
     /// State machine time of the entry being applied, nanoseconds since 1970.
     var logTime: Int64 = 0
-    /// What the clock of the node showed that proposed it.
+    /// The proposer's wall-clock time for the entry being applied.
     private(set) var entryTime: Int64 = 0
 
     init(database: Database, options: StoreOptions) throws(StoreError) {
@@ -88,7 +88,8 @@ final class ApplyContext {
         try findTextIndexes()
     }
 
-    /// Every replica migrates with the entry that raises the level, between the same two commands.
+    /// Migrates the schema. This runs in the entry that raises the feature level, so every replica migrates between the
+    /// same two commands.
     private func migrate(toLevel level: UInt16) throws(StoreError) {
         let wanted = Migration.schemaVersion(featureLevel: level)
         guard wanted > meta.schemaVersion else { return }
@@ -101,8 +102,8 @@ final class ApplyContext {
         if getsChanges { try beginRowMigration() }
     }
 
-    /// Applies one entry. Any throw must end in a rollback of the whole transaction and the end of this context.
-    /// - Parameter decoded: its command, where the caller has decoded it already.
+    /// Applies one entry. If this throws, the caller must roll back the whole transaction and discard this context.
+    /// - Parameter decoded: the entry's command, if the caller has already decoded it.
     /// - Returns: the encoded outcome.
     func apply(_ entry: LogCommand, decoded: CommandEnvelope? = nil) throws(StoreError) -> [UInt8] {
         guard entry.index == meta.applied.index + 1 else {
@@ -140,7 +141,7 @@ final class ApplyContext {
                 throw StoreError(doing: "apply index \(entry.index)", message: "cannot decode its command: \(error)")
             }
             entryTime = envelope.timeNanoseconds
-            // From the first agreement on, no single clock moves the store's time.
+            // After the first time agreement, a single node's clock no longer advances the store's time.
             if agreedTime.agreedRound == 0 { logTime = max(logTime, entryTime) }
             try digest.begin(previous: meta.applied.digest, index: index, logTimeNanoseconds: logTime)
             outcome = try execute(envelope)
@@ -152,19 +153,20 @@ final class ApplyContext {
         return outcome
     }
 
-    /// Hands over the changes of the transactions since the last call.
+    /// Returns and clears the row changes collected since the last call.
     func takeChanges() -> [RowChange] {
         defer { changes.removeAll(keepingCapacity: true) }
         return changes
     }
 
-    /// Hands over the digests of the entries applied since the last call.
+    /// Returns and clears the digests of the entries applied since the last call.
     func takeDigests() -> [RecentDigests.Entry] {
         defer { digests.removeAll(keepingCapacity: true) }
         return digests.suffix(RecentDigests.countMax)
     }
 
-    /// Written with its entry and not with the batch: it is rare, and of two in one batch both go into the digest.
+    /// Stores a cluster configuration. It is written per entry rather than per batch, because it is rare and every
+    /// configuration in a batch must go into the digest.
     private func keep(configuration bytes: [UInt8]) throws(StoreError) -> StoredConfiguration {
         let statement = statements.updateConfiguration
         try statement.bind(1, Int64(bitPattern: index))
@@ -174,7 +176,7 @@ final class ApplyContext {
         return StoredConfiguration(index: index, bytes: bytes)
     }
 
-    /// Writes what is kept once per transaction: the full-text index and the counters.
+    /// Writes the state that is updated once per transaction: the full-text index and the counters.
     func finishBatch() throws(StoreError) {
         publishedKeys?.advance(to: keys)
         try writeText()
@@ -193,7 +195,7 @@ final class ApplyContext {
             admission = Admission()
         }
         if envelope.credential != nil { try require(level: FeatureLevel.keys) }
-        // This comes before the kept outcomes, which a revoked key may not read either.
+        // Authenticate before looking up stored outcomes, which a revoked key must not read.
         guard admit(envelope) else { return OutcomeCodec.encode(.refused(.notAdmitted, detail: "")) }
         if envelope.terms != nil { try require(level: FeatureLevel.rules) }
         guard let idempotency = envelope.idempotency else { return try outcome(of: envelope.command) }
@@ -231,17 +233,19 @@ private struct Applier: CommandVisitor {
     }
 }
 
-/// A committed command as the store takes it.
+/// A committed log entry, as passed to the store.
 public struct LogCommand: Hashable, Sendable {
     public var index: UInt64
     public var term: UInt64
     public var kind: Kind
-    /// Encoded `CommandEnvelope`; empty for an entry that carries none (no-op); the bytes of a configuration.
+    /// An encoded `CommandEnvelope`, an encoded configuration, or empty for a no-op entry.
     public var command: [UInt8]
 
+    /// Distinguishes commands from configuration entries.
     public enum Kind: Hashable, Sendable {
         case command
-        /// The cluster's configuration: kept, never decoded. Its feature level decides which tables there are.
+        /// A cluster configuration, which the store saves but never decodes. Its feature level determines which tables
+        /// exist.
         case configuration(featureLevel: UInt16)
     }
 

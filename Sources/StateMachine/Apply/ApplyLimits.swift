@@ -1,19 +1,19 @@
-/// Apply keeps these limits where the proposer cannot know the result.
+/// Limits that apply enforces because the proposer cannot know the result of a command in advance.
 enum ApplyLimits {
-    /// The same as the API's.
+    /// The same limit that the API enforces.
     static let metadataBytesMax = 65_536
-    /// What a command may carry: a union of tags beyond it could not be written again.
+    /// The decoder's limit on tags. A merged tag list that exceeded it could not be encoded in a command again.
     static let tagsMax = CommandLimits.tagsMax
-    /// The same as the API's, and the bound of a union from feature level 4 on.
+    /// The API's limit on tags. From feature level 4 on, it also limits merged tag lists.
     static let memoryTagsMax = 50
     /// One entity has at most this many aliases, however often it is registered.
     static let aliasesMax = 2 * CommandLimits.aliasesMax
-    /// Lines of the report of one import.
+    /// The maximum number of lines in each list of an import report.
     static let importErrorsMax = 1_000
-    /// Each store looks at all of them.
+    /// Subscriptions are limited because every stored memory is matched against all of them.
     static let subscriptions = SharedLimit(capacity: 2_000)
-    /// Below feature level 8, where one agent can take them all.
+    /// The subscription limit below feature level 8, where a single agent can use all of it.
     static let legacySubscriptionsMax: Int64 = 1_000
-    /// Deliveries waiting at most.
+    /// The maximum number of deliveries waiting in the outbox.
     static let deliveriesMax: Int64 = 10_000
 }

@@ -47,11 +47,11 @@ struct ApplyStatements {
             metadata = ?14, content = ?15
             """
         updateMemory = try prepare("UPDATE memories SET \(assignments) WHERE row = ?1")
-        // Apart, because naming a column makes SQLite rewrite every index that has it.
+        // A separate statement, because assigning a column makes SQLite rewrite every index that contains it.
         moveMemory = try prepare("UPDATE memories SET \(assignments), namespace = ?16, title = ?17 WHERE row = ?1")
         deleteMemory = try prepare("DELETE FROM memories WHERE row = ?1")
         insertText = try prepare("INSERT INTO memories_fts (rowid, title, content, tags) VALUES (?1, ?2, ?3, ?4)")
-        // External content: FTS5 must be given back exactly the text that it indexed.
+        // This is an external-content table, so FTS5 must be given exactly the text that it indexed.
         deleteText = try prepare(
             "INSERT INTO memories_fts (memories_fts, rowid, title, content, tags) VALUES ('delete', ?1, ?2, ?3, ?4)")
         touchedByID = try prepare(
@@ -79,6 +79,6 @@ struct ApplyStatements {
         deleteOutcome = try prepare("DELETE FROM sessions WHERE number = ?1")
     }
 
-    /// Both halves: the first finds through the case-insensitive index, the second decides.
+    /// Matches an id exactly. The first comparison uses the case-insensitive index, and the second checks the case.
     static let exactID = "id COLLATE NOCASE = ?1 AND id = ?1"
 }

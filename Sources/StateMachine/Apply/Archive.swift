@@ -1,5 +1,5 @@
-/// The archive keeps every field of a memory that leaves the store. The commands that fill and empty it share this
-/// file.
+/// Operations on the archive, which keeps every field of a removed memory. They are shared by the commands that fill
+/// and empty it.
 extension ApplyContext {
     func archive(
         _ existing: MemoryRow, reason: String, at: String, as kind: ChangeKind
@@ -9,8 +9,8 @@ extension ApplyContext {
         try remove(existing, as: kind, isArchived: true)
     }
 
-    /// Under its id. What the archive has there already, and says something else, moves to an id of its own: nothing that
-    /// was archived makes room for another text.
+    /// Saves a memory in the archive under its id. From feature level 3 on, an archived row with that id and a
+    /// different title or content is first moved to a new id, so that archived text is never overwritten.
     func keepInArchive(_ memory: Memory, reason: String, at: String) throws(StoreError) {
         let values = ArchivedMemory.values(memory, at: at, reason: reason)
         guard let before = try archivedRow(memory.id) else { return try insert(.archive, values) }
@@ -36,7 +36,7 @@ extension ApplyContext {
         try row("SELECT \(ArchivedMemory.columns) FROM archive WHERE id = ?1", [.text(id)]) { ArchivedMemory($0) }
     }
 
-    // MARK: what goes by itself, or by what it says
+    // MARK: Removal by expiry or by pattern
 
     func drop(
         _ row: MemoryRow, archives: Bool, reason: String, at: String, as kind: ChangeKind
@@ -55,9 +55,9 @@ extension ApplyContext {
 
 /// A row of `archive`.
 public struct ArchivedMemory: Hashable, Sendable {
-    /// As it was; version 0.
+    /// The memory at the time of archiving, with `version` set to 0.
     public var memory: Memory
-    /// JSON text, as v0.6.3 shows it.
+    /// The tags as JSON text, which is how v0.6.3 displays them.
     public var tagsText: String
     public var archivedAt: String
     public var reason: String

@@ -1,6 +1,7 @@
-// Exactly once: the outcome under each idempotency key, until it expires by logged time or room is needed.
+// Exactly-once semantics: stores the outcome under each idempotency key until it expires or is evicted for space.
 //
-// Expiry never uses a wall clock, which would differ between replicas. The work done for one command is bounded.
+// Expiry uses the logged time, never a wall clock, which would differ between replicas. The work per command is
+// bounded.
 
 /// Totals of the `sessions` table, kept in memory so that a command without a key costs no query.
 struct OutcomeLedger {
@@ -51,7 +52,7 @@ struct KeptOutcome {
 }
 
 extension ApplyContext {
-    /// More than one per command, so that the table shrinks; few enough that no command is slow.
+    /// Each command expires more than one outcome, so that the table shrinks, but few enough to stay fast.
     private static let expiredPerCommandMax = 16
 
     func expireOutcomes() throws(StoreError) {
@@ -65,10 +66,10 @@ extension ApplyContext {
         }
     }
 
-    /// What destroys by time waits until the nodes have agreed on one.
+    /// Whether outcomes may expire by age. From feature level 3 on, this needs an agreed time.
     private var knowsAges: Bool { !meta.keepsPromises || agreedTime.agreedRound > 0 }
 
-    /// The kept outcome; one that is past its time counts as absent even if not removed yet.
+    /// Returns the stored outcome for a key. An expired one counts as absent and is removed.
     func keptOutcome(_ key: String) throws(StoreError) -> KeptOutcome? {
         let found: KeptOutcome
         let expired: Bool
@@ -103,7 +104,7 @@ extension ApplyContext {
             keptOutcomes.oldest = OutcomeLedger.Oldest(
                 number: number, loggedAt: logTime, outcomeBytes: Int64(outcome.count))
         }
-        // One outcome is far smaller than the whole allowance, so this is one or a few rows.
+        // One outcome is far smaller than the total limit, so this evicts only a few rows.
         while keptOutcomes.isTooLarge, let oldest = keptOutcomes.oldest {
             let excess =
                 meta.hasIntegrityRules ? try keptOutcomes.owners.oldestOverShare(before: number, in: database) : nil
@@ -112,14 +113,14 @@ extension ApplyContext {
         }
     }
 
-    /// How far the store's time may move at once before it says nothing about the age of what was kept since it stood.
+    /// After a larger jump of the store's time, the logged times of recent outcomes no longer indicate their age.
     private static let leapNanoseconds: Int64 = 3_600 * 1_000_000_000
     private static let restampedTogether: Int64 = 256
 
-    /// The store's time stood still while the nodes were off, or disagreed, and went on just now; or it had been moved
-    /// ahead by a wrong clock, and came back. What was kept meanwhile is as young as the new time, and must not be
-    /// forgotten as old.
-    /// - Parameter earlier: the store's time before.
+    /// Sets the logged time of recent outcomes to the current time after a large jump, so that they do not expire
+    /// early. The store's time jumps forward after it stood still because the nodes were down or disagreed, and jumps
+    /// back after a wrong clock had advanced it.
+    /// - Parameter earlier: the store's time before the jump.
     func restampOutcomes(from earlier: Int64) throws(StoreError) {
         guard Timestamp.difference(logTime, earlier).magnitude > Self.leapNanoseconds.magnitude else { return }
         var last: Int64 = .min

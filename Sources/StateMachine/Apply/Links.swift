@@ -1,8 +1,8 @@
-/// Links between memories: made, cut, given an end.
+/// Creates, removes and reads the links between memories.
 ///
-/// Both ends of a row of `links` must exist, so a memory's links are removed with it.
+/// Both endpoints of a row of `links` must exist, so a memory's links are removed with it.
 extension ApplyContext {
-    /// - Returns: whether it is new; one that exists stays as it is.
+    /// - Returns: whether the link was created. An existing link stays unchanged.
     func linkIfAbsent(_ link: ImportedLink, at: String) throws(StoreError) -> Bool {
         let key = link.key
         if try validity(of: key) != nil { return false }
@@ -17,7 +17,7 @@ extension ApplyContext {
         return true
     }
 
-    /// One relation alone.
+    /// Removes the link with exactly this relation.
     /// - Returns: false when there is no such link.
     func unlink(_ key: LinkKey) throws(StoreError) -> Bool {
         guard try validity(of: key) != nil else { return false }
@@ -27,7 +27,7 @@ extension ApplyContext {
         return true
     }
 
-    /// nil: there is no such link.
+    /// Returns the link's `valid_until`. The outer optional is nil if there is no such link.
     func validUntil(_ key: LinkKey) throws(StoreError) -> String?? {
         try validity(of: key).map { $0.validUntil }
     }
@@ -52,7 +52,7 @@ extension ApplyContext {
         }
     }
 
-    /// Links go with either end.
+    /// Removes all links that have this memory as their source or target.
     func removeLinks(of id: String) throws(StoreError) {
         let keys = try rows(
             """

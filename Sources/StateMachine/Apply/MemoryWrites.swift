@@ -1,10 +1,10 @@
-/// Every command finds, writes and removes rows of `memories` through these functions, which keep digest, indexes and
-/// the stream of changes in step.
+/// Every command reads, writes and removes rows of `memories` through these functions, which keep the digest, the
+/// indexes and the change stream consistent.
 extension ApplyContext {
-    /// The row, and what stands on it: its links, and its place as a standard.
+    /// Removes a memory together with its links and standard bindings.
     /// - Parameters:
-    ///   - kind: what it is called in the stream of changes.
-    ///   - isArchived: the archive has what the row was.
+    ///   - kind: the kind of change to record.
+    ///   - isArchived: the archive holds a copy, so the change does not need to.
     func remove(
         _ existing: MemoryRow, as kind: ChangeKind = .deleted, isArchived: Bool = false
     ) throws(StoreError) {
@@ -20,14 +20,14 @@ extension ApplyContext {
         let memory = existing.memory
         if meta.hasRules { try removeIfPresent(.setLives, key: [.text(memory.id)]) }
         try dropClaim(of: memory.id)
-        // The tombstone comes first, because its time has to follow that of a revival, which `forgetPast` would remove.
+        // Add the tombstone first: its time must follow that of any revival, which `cleanUpAfterRemoval` would delete.
         if meta.hasIntegrityRules, kind == .deleted { try bury(memory.id) }
         try forgetPast(of: memory.id, in: memory.namespace)
         try record(kind, id: memory.id, other: memory.namespace, before: isArchived ? nil : memory)
         try recordOtherIDs(kind, of: memory)
     }
 
-    // MARK: rows
+    // MARK: Rows
 
     func memory(namespace: String, title: String) throws(StoreError) -> MemoryRow? {
         let statement = statements.memoryByTitle
@@ -45,7 +45,7 @@ extension ApplyContext {
     }
 
     func insert(_ memory: Memory, as kind: ChangeKind = .stored) throws(StoreError) {
-        // The archive keeps a seal, which holds although its signer may have been revoked since.
+        // A restored memory keeps its attestation seal, even if the signer has been revoked since.
         let memory = try sealed(memory, over: kind == .restored ? memory : nil)
         let row = meta.nextRow
         meta.nextRow += 1
@@ -98,7 +98,7 @@ extension ApplyContext {
             .stored, id: memory.id, other: memory.namespace, detail: moved ? Change.renamed : nil, before: old)
     }
 
-    /// A version that a client writes here replaces whatever row the peers had for its id.
+    /// Records a version written by a local client, which supersedes any title claim or merge of its id.
     private func noteLocalVersion(_ memory: Memory) throws(StoreError) {
         guard origin == nil else { return }
         try dropClaim(of: memory.id)

@@ -1,10 +1,10 @@
-/// Titles and namespaces that look alike are one name, however their letters are composed.
+/// Treats titles and namespaces that differ only in Unicode composition as the same name.
 ///
-/// Names are stored and answered as they were first typed. The table `name_keys` has a row for each memory whose name
-/// is compared in another form. Most stores have few or none, and a store of plain names must not pay a query for it.
-/// Two memories that were both stored before are never merged.
+/// Names are stored and returned as they were first typed. The `name_keys` table has a row for each memory whose name
+/// differs from its composed form. Most stores have few or none, and a store with only ASCII names needs no query for
+/// it. Two existing memories with equivalent names are never merged.
 extension ApplyContext {
-    /// The memory of this title, or else of one that looks the same.
+    /// Returns the memory with exactly this title, or else one whose title is Unicode-equivalent.
     func memory(alike namespace: String, _ title: String) throws(StoreError) -> MemoryRow? {
         if let exact = try memory(namespace: namespace, title: title) { return exact }
         guard hasNameKeys(for: namespace + title) else { return nil }
@@ -23,7 +23,8 @@ extension ApplyContext {
         return try row("SELECT \(MemoryRow.columns) FROM memories WHERE row = ?1", [.integer(found)]) { MemoryRow($0) }
     }
 
-    /// A namespace as it is called here already.
+    /// Returns the spelling that the store already uses for a Unicode-equivalent namespace, or the argument if there is
+    /// none.
     func spelled(_ namespace: String) throws(StoreError) -> String {
         guard hasNameKeys(for: namespace), try !isInUse(namespace) else { return namespace }
         let key = ComposedText.of(namespace)
@@ -45,7 +46,7 @@ extension ApplyContext {
         changeCounters != nil && (nameKeysCount > 0 || !ComposedText.isASCII(name))
     }
 
-    // MARK: keeping the table
+    // MARK: Maintaining the table
 
     func addNameKey(row: Int64, _ memory: Memory) throws(StoreError) {
         guard meta.hasChanges, !ComposedText.isASCII(memory.namespace) || !ComposedText.isASCII(memory.title) else {
@@ -67,8 +68,8 @@ extension ApplyContext {
         nameKeysCount -= 1
     }
 
-    /// Earlier builds stored the blanks around names and tags, under which nobody asks for them any more. A memory
-    /// whose name is taken without them stays as it is.
+    /// Trims the whitespace that earlier builds stored around names and tags, because requests are now trimmed and
+    /// would not match. A memory keeps its name if the trimmed one is taken.
     func trimNames(of row: MemoryRow) throws(StoreError) {
         var memory = row.memory
         memory.tags = memory.tags.map(WrittenText.trimmed)
@@ -77,7 +78,8 @@ extension ApplyContext {
         if !namespace.hasSameBytes(as: memory.namespace) || !title.hasSameBytes(as: memory.title),
             try self.memory(namespace: namespace, title: title) == nil
         {
-            (memory.namespace, memory.title) = (namespace, title)
+            memory.namespace = namespace
+            memory.title = title
         }
         if !memory.hasSameBytes(as: row.memory) { try write(memory, over: row) }
     }

@@ -1,5 +1,6 @@
-/// How much of the kept outcomes each agent holds. When they exceed their limit, an agent that holds more than half of it
-/// loses its own oldest outcome, so that its writes cannot make another agent's retry take effect twice.
+/// Tracks how much of the idempotency table each agent uses. When the table is over its limit, an agent that uses more
+/// than half of the limit loses its own oldest outcome. Its writes therefore cannot make another agent's retry apply
+/// twice.
 struct OutcomeOwners {
     private struct Usage {
         var rows: Int64 = 0
@@ -41,7 +42,7 @@ struct OutcomeOwners {
     }
 
     /// The oldest outcome of an agent that exceeds its share.
-    /// - Parameter newest: the outcome that was just kept, which is never chosen.
+    /// - Parameter newest: the number of the outcome that was just stored, which is never chosen.
     mutating func oldestOverShare(
         before newest: Int64, in database: Database
     ) throws(StoreError) -> (number: Int64, bytes: Int64)? {

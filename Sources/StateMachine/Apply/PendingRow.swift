@@ -1,8 +1,6 @@
 import JSON
 
-/// An action that waits for approval is stored in these shapes, with its votes.
-///
-/// A row of `pending`.
+/// A row of the `pending` table: an action that was queued for approval, with its votes and status.
 struct PendingRow: Hashable {
     static let pending = "pending"
     static let approved = "approved"
@@ -13,16 +11,16 @@ struct PendingRow: Hashable {
     var action: ActionKind
     var memoryID: String?
     var namespace: String
-    /// JSON text, for people.
+    /// The action as JSON text, for display only.
     var payload: String
-    /// What is executed: the governed command, encoded, and from feature level 4 on its terms behind it.
+    /// The encoded `GovernedCommand` to execute, followed from feature level 4 on by its `CommandOptions`.
     var command: [UInt8]
     var requestedBy: String
     var requestedAt: String
     var status: String
     var decidedBy: String?
     var decidedAt: String?
-    /// JSON text: votes in order.
+    /// The votes in order, as JSON text.
     var approvals: String
 
     static let columns = Table.pending.columns.joined(separator: ", ")
@@ -37,20 +35,20 @@ struct PendingRow: Hashable {
 }
 
 extension PendingRow {
-    func request() throws(StoreError) -> (command: GovernedCommand, terms: CommandTerms) {
+    func request() throws(StoreError) -> (command: GovernedCommand, options: CommandTerms) {
         var reader = ByteReader(command)
         do throws(CodecError) {
             let queued = try GovernedCommand(from: &reader)
             return (queued, reader.remaining == 0 ? CommandTerms() : try CommandTerms(from: &reader))
         } catch {
-            throw StoreError(doing: "read the pending action \(id)", message: "its command does not decode: \(error)")
+            throw StoreError(doing: "read the pending action \(id)", message: "its command cannot be decoded: \(error)")
         }
     }
 
     /// Reads the current row of a statement that selected `columns`.
     init(_ statement: Statement) throws(StoreError) {
         guard let action = ActionKind(rawValue: UInt8(truncatingIfNeeded: statement.int64(2))) else {
-            throw StoreError(doing: "read a pending action", message: "its action is \(statement.int64(2))")
+            throw StoreError(doing: "read a pending action", message: "unknown action type \(statement.int64(2))")
         }
         number = statement.int64(0)
         id = statement.text(1)
@@ -81,7 +79,7 @@ enum PendingVotes {
         ).text
     }
 
-    /// Written by this module alone, so what does not read is no vote.
+    /// Parses stored votes. Only this module writes them, so malformed entries are simply ignored.
     static func decode(_ text: String) -> [Vote] {
         do {
             return try JSONValue.parse(text).arrayValue?.compactMap { value in

@@ -2,9 +2,10 @@
 public struct PromoteCommand: CommandBody {
     public var id: String
     public var at: String
-    /// An ancestor of the memory's namespace: clone it there and leave the memory as it is. nil: tier long, no expiry.
+    /// An ancestor namespace to clone the memory into, leaving the original unchanged. If nil, the memory moves to the
+    /// long tier and loses its expiry.
     public var toNamespace: String?
-    /// Fresh id of the clone; empty without `toNamespace`.
+    /// A generated id for the clone, or empty if `toNamespace` is nil.
     public var cloneID: String
     public init(id: String, at: String, toNamespace: String? = nil, cloneID: String = "") {
         self.id = id
@@ -40,7 +41,8 @@ extension ApplyContext {
         return .promoted(id: memory.id)
     }
 
-    /// The source stays; an existing memory of that title in the ancestor is merged.
+    /// Copies a memory into an ancestor namespace, merging it into any memory of the same title there. The source is
+    /// not changed.
     private func clone(
         _ memory: Memory, into target: String, _ command: PromoteCommand
     ) throws(StoreError) -> Outcome {

@@ -1,9 +1,12 @@
-/// Measures removals, so that a command stops where its `RemovalStep` says, and a transaction takes few such commands.
+/// Measures the cost of removals, so that a command stops at the limit of its `RemovalStep` and a transaction holds few
+/// such commands.
 extension ApplyContext {
-    /// Roughly what this context has written. It differs between replicas, so it may only end transactions.
+    /// An estimate of the bytes that this context has written. It differs between replicas, so it may only decide when
+    /// to end a transaction.
     var workBytes: Int { digest.takenBytes + removedBytes }
 
-    /// The texts count twice: they are copied to the archive or the stream of changes, and leave the text index.
+    /// Adds the cost of removing one row. Its text counts twice: it is copied to the archive or the change stream, and
+    /// removed from the full-text index.
     func countRemoval(of memory: Memory?) {
         var bytes = RemovalStep.rowBytes
         if let memory {
@@ -17,6 +20,7 @@ extension ApplyContext {
     var isLaterStep: Bool { terms.step?.place != nil }
     var removalPlace: RemovalPlace { terms.step?.place ?? RemovalPlace(firstIndex: index) }
 
-    /// The first step looks at all rows, because one refusal stops the whole request. A later one reads only so many.
+    /// The row limit of every step after the first. The first step checks all rows, because one denial must stop the
+    /// whole request.
     var laterRowsMax: Int? { isLaterStep ? terms.step?.rowsMax : nil }
 }

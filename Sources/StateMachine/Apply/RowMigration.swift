@@ -1,27 +1,26 @@
-// How the memories of a store that rose to feature level 3 become those of that level, while everybody goes on
-// writing.
+// Migrates the stored memories to feature level 3 in the background, while writes continue.
 //
-// Each command `migrateRows` takes the next rows, mends their times and names, and adds them to the index of words.
-// Writes maintain that index for rows the walk has passed. When no row is left, it replaces the former index, in the
-// same entry on every node; until then the former one answers everybody. Its pages go afterwards, also some at a time,
-// because no command may take long, whatever the size of the store.
+// Each `migrateRows` command normalizes the timestamps and names of the next rows and adds them to the new word index.
+// Writes maintain that index for the rows already migrated. When no row is left, the new index replaces the old one, in
+// the same entry on every node; until then queries use the old index. The old index's pages are then deleted in
+// batches, because no command may take long, however large the store is.
 
-/// The index of words while it does not have all rows yet.
+/// The new word index while it is being built.
 struct NextTextIndex {
-    /// Rows up to this one are in it.
+    /// The last row number that has been indexed.
     var through: Int64
     let insertText: Statement
     let deleteText: Statement
 }
 
 extension ApplyContext {
-    /// A store of so few rows is migrated at once.
+    /// A store with at most this many rows is migrated immediately.
     private static let rowsAtOnceMax: Int64 = 1_000
 
-    /// Whether there is a next step to take.
+    /// Whether more `migrateRows` commands are needed.
     var isMigrating: Bool { nextTextIndex != nil || hasFormerTextIndex }
 
-    /// Where the walk is, from the indexes themselves: the next one holds every row that the walk has passed.
+    /// Derives the migration's progress from the indexes themselves: the new index holds every migrated row.
     func findTextIndexes() throws(StoreError) {
         func exists(_ table: String) throws(StoreError) -> Bool {
             try database.integer("SELECT count(*) FROM sqlite_master WHERE name = '\(table)'") > 0
@@ -34,7 +33,10 @@ extension ApplyContext {
             insertText: try database.statement(
                 "INSERT INTO memories_next (rowid, title, content, tags) VALUES (?1, ?2, ?3, ?4)"),
             deleteText: try database.statement(
-                "INSERT INTO memories_next (memories_next, rowid, title, content, tags) VALUES ('delete', ?1, ?2, ?3, ?4)"
+                """
+                INSERT INTO memories_next (memories_next, rowid, title, content, tags) \
+                VALUES ('delete', ?1, ?2, ?3, ?4)
+                """
             ))
     }
 
@@ -50,7 +52,8 @@ extension ApplyContext {
         while isMigrating { _ = try migrateRows(MigrateRowsCommand(countMax: Int(Self.rowsAtOnceMax))) }
     }
 
-    /// What the batch changed in the text, for whoever looks into the index before the batch is over.
+    /// Flushes the batch's pending text changes to the full-text index, for commands that query it before the batch
+    /// ends.
     func writeText() throws(StoreError) {
         changes += try textChanges.write(statements, next: nextTextIndex, database.cutter)
     }

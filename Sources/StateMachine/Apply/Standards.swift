@@ -1,11 +1,11 @@
-// A namespace may be bound to a memory, its standard, which may hold a policy. This file owns the table `standards`.
+// Maintains the `standards` table. A namespace can be bound to one memory, its standard, which may hold a policy.
 
 enum StandardRow {
     static let tag = "_namespace_standard"
-    /// The tag as the full-text index has it: it cuts words at underscores.
+    /// A full-text query for the tag. The tokenizer splits words at underscores.
     static let tagWords = "tags : \"namespace standard\""
     static let owner = "system"
-    /// The standard of this name applies to all namespaces.
+    /// The standard of this namespace name applies to all namespaces.
     static let everyNamespace = "*"
     static func title(_ namespace: String) -> String { "_standard:\(namespace)" }
 }
@@ -33,7 +33,8 @@ extension ApplyContext {
         try record(.standardSet, id: namespace, other: memoryID)
     }
 
-    /// A standard, and the policy it may hold, ends when somebody ends it, not by the usual life of a memory.
+    /// Moves a standard's memory to the long tier and clears its expiry. A standard and its policy must end only by
+    /// explicit request, never by a TTL.
     func makePermanent(_ existing: MemoryRow, at: String) throws(StoreError) {
         guard existing.memory.tier != .long || existing.memory.expiresAt != nil else { return }
         var memory = existing.memory
@@ -44,14 +45,15 @@ extension ApplyContext {
         try write(memory, over: existing)
     }
 
-    /// Whether some namespace stands under it, and that is kept.
+    /// Whether the memory is some namespace's standard, which protects it from expiry from feature level 3 on.
     func isKeptStandard(_ memory: Memory) throws(StoreError) -> Bool {
         guard meta.keepsPromises, standardsCount > 0 else { return false }
         return try row("SELECT 1 FROM standards WHERE standard_id = ?1 LIMIT 1", [.text(memory.id)]) { _ in true }
             ?? false
     }
 
-    /// The name cut at its last dash, again and again, until a namespace that the key may read has a standard.
+    /// Derives a parent by repeatedly cutting the name at its last dash, until it names a namespace that has a standard
+    /// and that the key may read.
     func detectedParent(of namespace: String) throws(StoreError) -> String? {
         var rest = namespace[...]
         while let dash = rest.utf8.lastIndex(of: UInt8(ascii: "-")) {
@@ -62,7 +64,7 @@ extension ApplyContext {
         return nil
     }
 
-    /// Standards go with their memory.
+    /// Removes every standard binding to this memory.
     func removeStandards(of id: String) throws(StoreError) {
         guard standardsCount > 0 else { return }
         let namespaces = try rows(

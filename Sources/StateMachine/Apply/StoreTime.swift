@@ -1,7 +1,6 @@
-/// The store's own time, as the nodes agree on it.
+/// Persists the agreed time in the `clock` table, and checks commands' cutoff times against it.
 ///
-/// The time stands in the table `clock`, and limits how far a command may reach with a time of its own. Once a majority
-/// has agreed on a time, no single node's clock may move it.
+/// Once a majority has agreed on a time, a single node's clock can no longer move the store's time.
 extension ApplyContext {
     func keepAgreedTime() throws(StoreError) {
         if try row("SELECT 1 FROM clock", [], { _ in true }) == nil {
@@ -11,7 +10,7 @@ extension ApplyContext {
         }
     }
 
-    /// What destroys by time does not reach beyond the time that the nodes agree on.
+    /// Whether data may be removed up to this cutoff. It must not be more than an hour ahead of the agreed time.
     func isBelievable(cutOff: String) -> Bool {
         guard meta.keepsPromises, agreedTime.agreedRound > 0,
             let instant = Timestamp.parse(cutOff)

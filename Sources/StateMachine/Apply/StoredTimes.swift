@@ -1,11 +1,10 @@
-/// Times that were stored as somebody wrote them, with an offset or in another spelling: the texts are compared, so
-/// such a row was over too early or too late.
+/// Normalizes stored timestamps during the migration to feature level 3.
 ///
-/// After the level has risen to 3, they are rewritten in the one form that sorts, and no new ones come in. The instant
-/// that a text names stays the same, and a text that names none is left alone.
+/// Earlier levels stored timestamps as the client wrote them, for example with a UTC offset. Timestamps are compared as
+/// text, so such rows expired too early or too late. The migration rewrites them in the single form that sorts
+/// correctly, and later writes use only that form. The instant never changes, and unparsable text is left alone.
 extension ApplyContext {
-    /// Mends the tables beside the memories, which have few rows. Nothing is recorded as a change: the rows say what they
-    /// always said.
+    /// Normalizes the small tables other than `memories`. No change is recorded, because the rows keep their meaning.
     func mendRowsBesideMemories() throws(StoreError) {
         for (table, columns) in [
             (Table.links, ["created_at", "valid_from", "valid_until"]),
@@ -17,25 +16,26 @@ extension ApplyContext {
         try trimStandards()
     }
 
-    /// Whether a column holds anything but the stored form. It may find too much, never too little, and reads no text that
-    /// has the form.
+    /// Returns an SQL condition for rows in which any of the columns is not in the normal form. It may match too many
+    /// rows but never too few, and avoids parsing timestamps that are already normal.
     private static func isForeign(_ columns: [String]) -> String {
         columns.map { column in
             """
-            (\(column) IS NOT NULL AND NOT (length(\(column)) IN (25, 29, 32, 35) AND \(column) GLOB '????-??-??T*+00:00'
+            (\(column) IS NOT NULL AND NOT (length(\(column)) IN (25, 29, 32, 35) \
+            AND \(column) GLOB '????-??-??T*+00:00'
             AND \(column) NOT GLOB '*000+00:00' AND \(column) NOT GLOB '*:60*'))
             """
         }.joined(separator: " OR ")
     }
 
-    /// - Returns: the row as it is now.
+    /// - Returns: the row with normalized timestamps.
     func mendTimes(of row: MemoryRow) throws(StoreError) -> MemoryRow {
-        var mended = row
-        mended.memory.createdAt = Timestamp.normal(row.memory.createdAt) ?? row.memory.createdAt
-        mended.memory.updatedAt = Timestamp.normal(row.memory.updatedAt) ?? row.memory.updatedAt
-        mended.memory.lastAccessedAt = row.memory.lastAccessedAt.map { Timestamp.normal($0) ?? $0 }
-        mended.memory.expiresAt = row.memory.expiresAt.map { Timestamp.normal($0) ?? $0 }
-        let memory = mended.memory
+        var normalized = row
+        normalized.memory.createdAt = Timestamp.normal(row.memory.createdAt) ?? row.memory.createdAt
+        normalized.memory.updatedAt = Timestamp.normal(row.memory.updatedAt) ?? row.memory.updatedAt
+        normalized.memory.lastAccessedAt = row.memory.lastAccessedAt.map { Timestamp.normal($0) ?? $0 }
+        normalized.memory.expiresAt = row.memory.expiresAt.map { Timestamp.normal($0) ?? $0 }
+        let memory = normalized.memory
         guard !memory.hasSameBytes(as: row.memory) else { return row }
         let statement = try database.statement(
             """
@@ -48,11 +48,11 @@ extension ApplyContext {
         try statement.run()
         try digest.memoryWritten(row: row.row, memory)
         changes.append(.written(row: row.row, RowFacts(memory)))
-        return mended
+        return normalized
     }
 
     private func mend(_ table: Table, _ columns: [String]) throws(StoreError) {
-        let places = columns.compactMap { table.columns.firstIndex(of: $0) }
+        let positions = columns.compactMap { table.columns.firstIndex(of: $0) }
         let found = try rows(
             """
             SELECT \(table.columns.joined(separator: ", ")) FROM \(table.name) WHERE \(Self.isForeign(columns))
@@ -60,8 +60,8 @@ extension ApplyContext {
             """, []
         ) { statement in table.columns.indices.map { statement.value(Int32($0)) } }
         for var values in found {
-            for place in places {
-                if case .text(let text) = values[place] { values[place] = .text(Timestamp.normal(text) ?? text) }
+            for position in positions {
+                if case .text(let text) = values[position] { values[position] = .text(Timestamp.normal(text) ?? text) }
             }
             try update(table, values)
         }

@@ -1,6 +1,6 @@
 /// Every `Table` is written through these functions.
 ///
-/// They put every change of a row into the digest. One statement must never change several rows
+/// They add every row change to the digest. One statement must never change several rows
 /// (docs/decisions/002-sqlite-c-api.md).
 extension ApplyContext {
     /// - Parameter values: all columns, the key first.
@@ -9,7 +9,7 @@ extension ApplyContext {
         try digest.add(.rowWritten, table, values)
     }
 
-    /// The row with this key exists.
+    /// Updates a row, which must already exist.
     func update(_ table: Table, _ values: [Value]) throws(StoreError) {
         try run(table.updateSQL, values)
         try digest.add(.rowWritten, table, values)
@@ -41,7 +41,7 @@ extension ApplyContext {
         try statement.run()
     }
 
-    /// All rows of a query, read before anything is changed.
+    /// Reads all rows of a query into an array, so that the caller can modify the table while iterating.
     func rows<Row>(
         _ sql: String, _ values: [Value], _ read: (Statement) throws(StoreError) -> Row
     ) throws(StoreError) -> [Row] {

@@ -1,11 +1,11 @@
-/// What a batch changes in the full-text index, gathered per row and written once, in the order of the rows.
+/// Buffers a batch's changes to the full-text index per row, and writes them once in row order.
 ///
-/// FTS5 keeps the terms of a transaction in memory and writes them as one segment, but only while rows come in
-/// ascending order: a row below the last one makes it write what it has first. Upserts come in any order, so without
-/// this every one of them would cost a segment of its own, and the merging of it. The pending texts never outlive the
-/// transaction. The index is derived from the rows, so nothing here may influence a row, an outcome or the digest.
+/// FTS5 keeps a transaction's terms in memory and writes them as one segment, but only while row ids ascend: a lower
+/// row id forces a flush. Upserts arrive in any order, so without this buffer each would cost its own segment and a
+/// later merge. The buffer never outlives the transaction. The index is derived from the rows, so nothing here may
+/// influence a row, an outcome or the digest.
 struct TextIndexChanges {
-    /// Gathered bytes from which on they are written at once: one command may remove any number of rows.
+    /// The buffer is flushed when it reaches this size, because one command can remove any number of rows.
     static let gatheredBytesMax = 16 << 20
 
     struct Text {
@@ -21,9 +21,9 @@ struct TextIndexChanges {
         }
     }
     private struct Change {
-        /// What the index holds for the row; nil: nothing.
+        /// The text that the index currently holds for the row, if any.
         var indexed: Text?
-        /// What it is to hold; nil: nothing.
+        /// The text that the index should hold after the flush, if any.
         var wanted: Text?
     }
 
@@ -44,12 +44,12 @@ struct TextIndexChanges {
         changes[row, default: Change(indexed: nil, wanted: nil)].wanted = text
     }
 
-    /// Writes all changes; inside the transaction that changed the rows. External content: FTS5 must be given back
-    /// exactly the text that it indexed.
+    /// Writes all buffered changes. It must run in the transaction that changed the rows. The table has external
+    /// content, so a deletion must give FTS5 exactly the text that it indexed.
     /// - Parameters:
-    ///   - next: the index that takes the place of this one.
-    ///   - cutter: of the connection.
-    /// - Returns: the lengths of the new texts.
+    ///   - next: the replacement index, while a migration is building it.
+    ///   - cutter: the connection's text segmenter, which counts the words.
+    /// - Returns: the word counts of the new texts.
     mutating func write(
         _ statements: ApplyStatements, next: NextTextIndex?, _ cutter: WordCutter
     ) throws(StoreError) -> [RowChange] {

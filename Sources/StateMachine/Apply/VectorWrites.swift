@@ -1,24 +1,25 @@
-// The vectors of rows, and what the in-memory indexes are told of a transaction.
+// Maintains the stored vectors, and collects a transaction's row changes for the in-memory indexes.
 //
-// A row's vectors are always of the text it holds, so a write that changes the text takes them away. Those of one model
-// are in one place: in `passages`, or in the table `vectors` of the levels below 6, which has one vector for each row.
-// Apply never computes a vector, or refuses a command for want of one.
+// A row's vectors always match its current text, so a write that changes the text removes them. A row's vectors of one
+// model are either in `passages` or in `vectors`, the table of feature levels below 6 that holds one vector per row.
+// Apply never computes a vector, and never refuses a command because one is missing.
 
-/// What changed of a row, for the indexes in memory; told after COMMIT, in order.
+/// A change to one row, delivered to the in-memory indexes in order after COMMIT.
 enum RowChange {
     /// A new row, or one whose fields changed.
     case written(row: Int64, RowFacts)
-    /// By the bookkeeping of recall.
+    /// A recall updated the row (see `TouchCommand`).
     case touched(row: Int64, tier: Tier, expiresAt: String?, version: UInt64, RowStanding)
-    /// The text index has taken a text of so many words; 0 for the former index, whose words are not counted.
+    /// The row's text was indexed and has this many words. The count is 0 for the old index, which does not count
+    /// words.
     case measured(row: Int64, words: Int)
     case removed(row: Int64)
-    /// What it has of one model from now on.
+    /// The row's vectors of one model were set or replaced.
     case vectors(row: Int64, StoredVectors)
     case vectorsRemoved(row: Int64, model: String)
 }
 
-/// What recall filters by before it reads a row.
+/// The fields that recall filters on before it reads a row.
 struct RowFacts: Hashable {
     var namespace: String
     var tier: Tier
@@ -33,7 +34,7 @@ struct RowFacts: Hashable {
 struct StoredVectors: Hashable {
     var model: String
     var bytes: [UInt8]
-    /// So many vectors of 16-bit floats; nil for one of 32-bit floats.
+    /// The number of 16-bit float vectors in `bytes`, or nil for a single 32-bit float vector.
     var passageCount: Int?
 
     var floats: [[Float]] {
@@ -44,14 +45,14 @@ struct StoredVectors: Hashable {
 }
 
 extension ApplyContext {
-    /// After a row was inserted.
+    /// Reports a new row to the in-memory indexes, and stores its vector if the command has one attached.
     func vectorize(newRow row: Int64, _ memory: Memory) throws(StoreError) {
         changes.append(.written(row: row, RowFacts(memory)))
         guard let vector = attachedVector(memory) else { return }
         try setVector(row, vector)
     }
 
-    /// After a row was changed.
+    /// Reports a changed row to the in-memory indexes, and replaces or removes its vectors if its text changed.
     func vectorize(row: Int64, _ memory: Memory, over old: Memory) throws(StoreError) {
         changes.append(.written(row: row, RowFacts(memory)))
         guard !memory.title.hasSameBytes(as: old.title) || !memory.content.hasSameBytes(as: old.content) else {
@@ -65,14 +66,15 @@ extension ApplyContext {
         }
     }
 
-    /// After a row was removed.
+    /// Reports a removed row to the in-memory indexes, and removes its vectors.
     func forgetVector(row: Int64) throws(StoreError) {
         changes.append(.removed(row: row))
         try removePassages(row)
         try removeVector(row)
     }
 
-    /// The row of a memory, unless it was deleted or holds another text by now. Somebody will have seen that too.
+    /// Returns the memory's row number, or nil if it was deleted or its text has changed. Changed text is embedded
+    /// separately.
     func row(id: String, holding text: TextDigest) throws(StoreError) -> Int64? {
         guard let found = try memory(id: id) else { return nil }
         return TextDigest(title: found.memory.title, content: found.memory.content) == text ? found.row : nil
@@ -100,7 +102,7 @@ extension ApplyContext {
     }
 
     func setPassages(_ row: Int64, model: String, _ item: SetPassagesCommand.Item) throws(StoreError) {
-        // The indexes are not told of this removal, or a search in between would miss the row.
+        // This removal is not reported to the indexes, because a search before the next change would miss the row.
         try removeVector(row, of: model)
         try put(
             .passages,
@@ -139,7 +141,7 @@ extension ApplyContext {
         return true
     }
 
-    /// Whose vector the row has in the table `vectors`.
+    /// Returns the model of the row's vector in the `vectors` table, if it has one.
     private func vectorModel(_ row: Int64) throws(StoreError) -> String? {
         guard vectorsCount > 0 else { return nil }
         return try self.row("SELECT model FROM vectors WHERE row = ?1", [.integer(row)]) { $0.text(0) }

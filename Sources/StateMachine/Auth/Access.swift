@@ -1,26 +1,27 @@
-/// What a caller may do, or what a route needs. The bits are stored, and never get another meaning.
+/// A set of permissions that a caller has or a route requires. The bits are stored, so their meanings must never
+/// change.
 public struct Access: OptionSet, Hashable, Sendable {
     public let rawValue: UInt8
     public init(rawValue: UInt8) { self.rawValue = rawValue }
 
-    /// Whoever is let in at all may do this.
+    /// No permission: any authenticated caller qualifies.
     public static let open: Access = []
     public static let read = Access(rawValue: 1)
     public static let write = Access(rawValue: 2)
-    /// Deciding what waits for approval.
+    /// Approving or rejecting pending actions.
     public static let approve = Access(rawValue: 4)
-    /// In a namespace: its standard. Everywhere: the cluster and its keys too.
+    /// Managing a namespace's standard. If granted for all namespaces, also managing the cluster and its keys.
     public static let admin = Access(rawValue: 8)
-    /// Exchanging all memories, as a store of v0.6.3 does.
+    /// Exchanging all memories, as a v0.6.3 peer does.
     public static let sync = Access(rawValue: 16)
     /// Sending messages to an inbox, without reading it.
     public static let notify = Access(rawValue: 32)
-    /// Status, members and metrics, which count over all namespaces.
+    /// Reading status, members and metrics, which aggregate over all namespaces.
     public static let monitor = Access(rawValue: 64)
-    /// Seeing who changed what.
+    /// Reading the audit log.
     public static let audit = Access(rawValue: 128)
     public static let all: Access = [.read, .audit, .write, .approve, .admin, .sync, .notify, .monitor]
-    /// A route that needs one of these needs it in all namespaces.
+    /// The permissions that a route requires in all namespaces rather than in just one.
     public static let clusterWide: Access = [.admin, .sync, .monitor]
 
     public static let roles: KeyValuePairs<String, Access> = [
@@ -30,7 +31,7 @@ public struct Access: OptionSet, Hashable, Sendable {
 
     public var names: [String] { Self.roles.filter { contains($0.value) }.map(\.key) }
 
-    /// These roles with all that they include.
+    /// These roles plus all the roles that they imply.
     var implied: Access {
         var all = contains(.admin) ? Access.all : self
         if all.contains(.write) { all.formUnion([.read, .notify]) }
@@ -40,10 +41,10 @@ public struct Access: OptionSet, Hashable, Sendable {
     }
 }
 
-/// Roles in some namespaces.
+/// A set of roles in the namespaces that match a pattern.
 public struct Grant: CommandBody {
     public static let everywhere = "**"
-    /// Each grant adds to every query that is made for its key.
+    /// The maximum number of grants per key. Each grant adds a condition to every query made with the key.
     public static let countMax = 32
 
     public var roles: Access

@@ -1,14 +1,15 @@
-/// A key: what proves it, whose it is, and what it allows. Of all that, only its end ever changes.
+/// An API key: the hash that verifies it, its agent, and its grants. Only its expiry and revocation ever change.
 public struct AccessKey: CommandBody {
-    /// What `hash` is the SHA-256 of. Raw values are stored.
+    /// The kind of value that `hash` is the SHA-256 of. Raw values are stored.
     public enum Proof: UInt8, Sendable {
         case secret = 1
         case certificate = 2
-        /// The common name in a certificate of the cluster's authority, which outlasts a renewal.
+        /// The common name of a certificate issued by the cluster's CA. It stays the same when the certificate is
+        /// renewed.
         case subject = 3
     }
 
-    /// Each node counts for itself, and zero is no limit.
+    /// The key's rate limits, which each node enforces separately. Zero means unlimited.
     public struct Limits: Hashable, Sendable {
         public var requestsPerSecond = 0
         public var bytesPerSecond = 0
@@ -22,7 +23,7 @@ public struct AccessKey: CommandBody {
     public var grants: [Grant]
     public var limits = Limits()
     public var createdNanoseconds: Int64 = 0
-    /// The largest value stands for never.
+    /// The expiry time, or `Int64.max` if the key never expires.
     public var endNanoseconds = Int64.max
     public var isRevoked = false
 
@@ -38,6 +39,7 @@ public struct AccessKey: CommandBody {
         grants.contains { $0.roles.contains(.admin) && $0.pattern == Grant.everywhere }
     }
 
+    /// Whether the key is neither revoked nor expired at this time, in nanoseconds since 1970.
     public func isLive(at nanoseconds: Int64) -> Bool { !isRevoked && nanoseconds < endNanoseconds }
 
     func write(to writer: inout ByteWriter) {
@@ -68,7 +70,7 @@ public struct AccessKey: CommandBody {
     }
 }
 
-/// The public name of a key: the first eight bytes of its hash. Whoever finds a secret can tell from it what to revoke.
+/// The public id of a key: the first eight bytes of its hash. A leaked secret therefore identifies the key to revoke.
 public struct KeyID: Hashable, Sendable, CustomStringConvertible {
     let number: Int64
 
@@ -78,13 +80,15 @@ public struct KeyID: Hashable, Sendable, CustomStringConvertible {
     public var description: String { withUnsafeBytes(of: number.bigEndian) { hexadecimal($0) } }
 }
 
-/// How the caller of a command came in. The node that was asked says so, and apply judges it by the keys of its index.
+/// How a command's caller authenticated. The receiving node records it, and apply checks it against the keys at the
+/// command's log index.
 public struct Credential: CommandBody {
+    /// The authentication method.
     public enum Kind: Hashable, Sendable {
         case keyless
-        /// The single key of v0.6.3, which a node has from its configuration.
+        /// The single shared API key of v0.6.3, from the node's configuration.
         case shared
-        /// A store that the node's configuration names.
+        /// A peer store that is listed in the node's configuration.
         case peer
         case key(KeyID)
 

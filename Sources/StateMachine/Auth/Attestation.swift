@@ -1,13 +1,14 @@
 import Foundation
 import JSON
 
-/// Every node checks the signature of a memory when it writes the row, whichever command brought it.
+/// Signature attestation. Every node verifies a memory's signature when it writes the row, whichever command caused the
+/// write.
 ///
-/// The verdict is stored as a seal: one blank behind the text of the metadata. All metadata from outside is parsed and
-/// written anew without blanks, so nobody can send a seal and no row of an earlier build has one. Unlike a column or a
-/// table, it needs no migration and costs a read nothing.
+/// A successful verification is stored as a seal: one trailing space after the metadata's JSON text. All incoming
+/// metadata is parsed and serialized again without whitespace, so a client cannot forge a seal and no row from an
+/// earlier build has one. Unlike a column or a table, the seal needs no migration and adds no cost to reads.
 extension Memory {
-    /// The name of the key whose signature holds for this memory as it is.
+    /// The name of the signer whose signature is valid for the memory's current text, if any.
     public var attestedBy: String? { isSealed ? signature?.signer : nil }
 
     fileprivate var isSealed: Bool { metadata.utf8.last == UInt8(ascii: " ") }
@@ -16,7 +17,8 @@ extension Memory {
         metadata.mayHoldSignature ? MemorySignature(metadataObject[MemorySignature.metadataKey]) : nil
     }
 
-    /// Other stores send no seal, and without it a row that says the same would count as news each time.
+    /// Carries over the seal of a stored row with the same signed text. Peers do not send seals, so an identical row
+    /// would otherwise count as a change every time.
     func keepingSeal(of stored: Memory) -> Memory {
         guard stored.isSealed, !isSealed, signature == nil || signature == stored.signature,
             signedMessage == stored.signedMessage
@@ -41,7 +43,7 @@ extension Memory {
 }
 
 extension String {
-    /// Most metadata is not parsed for this.
+    /// A cheap pre-check that avoids parsing most metadata.
     fileprivate var mayHoldSignature: Bool {
         utf8.count > 2 * Ed25519.signatureBytes && withCString { strstr($0, MemorySignature.metadataKey) != nil }
     }
@@ -50,7 +52,8 @@ extension String {
 extension UpdateCommand {
     private static let keepsMetadataKey = "keeps_metadata"
 
-    /// The bytes of the command are fixed, so the signature goes in its metadata, even where that is to stay as it is.
+    /// Attaches a signature. The command's encoding is fixed, so the signature travels in `metadata`, with a marker if
+    /// the stored metadata should stay unchanged.
     public mutating func add(_ signature: MemorySignature) {
         var (object, value) = (
             metadata.flatMap(MetadataFields.object) ?? JSONObject(), signature.json.objectValue ?? JSONObject()
@@ -69,8 +72,8 @@ extension UpdateCommand {
 }
 
 extension ApplyContext {
-    /// Gives an updated memory the signature that came for it, if any.
-    /// - Returns: nil when the update may go on.
+    /// Attaches the update's signature, if any, to the updated memory and checks it.
+    /// - Returns: a refusal, or nil if the update may proceed.
     func sign(_ memory: inout Memory, with signature: MemorySignature?, over old: Memory) throws(StoreError) -> Outcome?
     {
         guard let signature else {
@@ -80,7 +83,8 @@ extension ApplyContext {
         return try objection(toSignatureOf: memory).map { .refused(.badSignature, detail: $0) }
     }
 
-    /// The memory as it is to be stored: with a seal if its signature holds, or if it says what a sealed `old` said.
+    /// Returns the memory as it will be stored. It is sealed if its signature is valid, or if `old` was sealed and the
+    /// signed text is unchanged.
     func sealed(_ memory: Memory, over old: Memory?) throws(StoreError) -> Memory {
         guard meta.hasKeys, memory.metadata.mayHoldSignature || old?.isSealed == true else { return memory }
         var result = memory
@@ -102,7 +106,7 @@ extension ApplyContext {
         return try objection(to: signature, of: memory.signedMessage)
     }
 
-    /// A signature that comes with a write has to hold, and to be the writer's own.
+    /// Checks a signature sent with a write. It must be valid and, if an access key was used, belong to the writer.
     func objection(to signature: MemorySignature, of message: [UInt8]) throws(StoreError) -> String? {
         let owner = MemorySignature.agent(ofSigner: signature.signer)
         guard admission.permit == nil || owner.hasSameBytes(as: asker) else {
@@ -111,7 +115,7 @@ extension ApplyContext {
         return try problem(with: signature, of: message)
     }
 
-    /// What the policy of its namespace says against a text that nobody has signed.
+    /// Returns a denial reason if the namespace requires signatures and the memory has new text without a valid one.
     func objection(toUnsigned memory: Memory, over old: Memory?) throws(StoreError) -> String? {
         guard try demandsSignature(in: memory.namespace), old?.signedMessage != memory.signedMessage,
             try signatureProblem(of: memory) != nil
@@ -119,12 +123,12 @@ extension ApplyContext {
         return Self.demand(of: memory.namespace)
     }
 
-    /// For the requests that make a memory and have no place for a signature.
+    /// Denies a request that creates a memory but cannot carry a signature, if the namespace requires signatures.
     func refusal(ofUnsignedIn namespace: String) throws(StoreError) -> Outcome? {
         try demandsSignature(in: namespace) ? .denied(reason: Self.demand(of: namespace)) : nil
     }
 
-    /// - Parameter isSent: the command is a caller's, and not made from a row that was here.
+    /// - Parameter isSent: the command comes directly from a caller, rather than from a stored row.
     func refusal(ofSigning command: StoreCommand, isSent: Bool) throws(StoreError) -> Outcome? {
         if !command.metadata.mayHoldSignature, try !demandsSignature(in: command.namespace) { return nil }
         var memory = command.memory(version: index)
@@ -133,7 +137,10 @@ extension ApplyContext {
             memory.title = MessageRow.apart(command).title
             held = nil
         }
-        if let held { (memory.namespace, memory.title) = (held.namespace, held.title) }
+        if let held {
+            memory.namespace = held.namespace
+            memory.title = held.title
+        }
         if isSent, let problem = try objection(toSignatureOf: memory) {
             return .refused(.badSignature, detail: problem)
         }
@@ -151,7 +158,8 @@ extension ApplyContext {
 
     private func demandsSignature(in namespace: String) throws(StoreError) -> Bool {
         guard meta.hasKeys, origin == nil, standardsCount > 0 else { return false }
-        // Every write asks, on an open cluster too, and most need not have their standard read and parsed again.
+        // Every write gets here, even without authentication, so a substring check avoids parsing the standard in most
+        // cases.
         let mention = try row(Self.mentionSQL, [.text(namespace)]) { _ in true }
         guard mention != nil else { return false }
         return try policy(of: namespace)?.policy.demandsSignature ?? false
@@ -166,14 +174,14 @@ extension ApplyContext {
         guard let signer = try Signer.named(signature.signer, in: database), !signer.isRevoked else {
             return "no key '\(signature.signer)' is registered, or it is revoked"
         }
-        let question = [signer.publicKey, signature.bytes, message]
-        if question == lastValidSignature { return nil }
+        let inputs = [signer.publicKey, signature.bytes, message]
+        if inputs == lastValidSignature { return nil }
         let isValid: Bool
         do { isValid = try Ed25519.isValid(signature.bytes, of: message, by: signer.publicKey) } catch {
             throw StoreError(doing: "apply index \(index)", message: "\(error)")
         }
         guard isValid else { return "it does not fit the key and the texts as they would be stored" }
-        lastValidSignature = question
+        lastValidSignature = inputs
         return nil
     }
 }

@@ -1,13 +1,13 @@
-/// Who did what, when, from where and at which index: the stream of changes, joined with how each caller came in.
+/// A filter for the audit log, which is the change stream joined with each caller's credential.
 public struct AuditQuery: Sendable {
     /// Only changes below this number.
     public var before = Int64.max
     public var agentID: String?
-    /// As `Credential.Kind.name` has it.
+    /// A credential name, as returned by `Credential.Kind.name`.
     public var key: String?
-    /// The memory, pending action, key or signer.
+    /// The id of a memory, pending action or key, or the name of a signer.
     public var id: String?
-    /// This one and all below it.
+    /// Matches this namespace and all of its descendants.
     public var namespace: String?
     public var sinceNanoseconds = Int64.min
     public var untilNanoseconds = Int64.max
@@ -16,16 +16,19 @@ public struct AuditQuery: Sendable {
     public init() {}
 }
 
+/// One page of audit log entries.
 public struct AuditPage: Sendable {
-    /// Newest first. There is no credential for the nodes' own work, and for what was done before the first key.
+    /// The entries, newest first. The credential is nil for changes that nodes made themselves, and for those before
+    /// the first key.
     public var rows: [(change: Change, credential: Credential?)] = []
-    /// `before` of the next page; nil at the end.
+    /// The `before` value for the next page, or nil on the last page.
     public var next: Int64?
-    /// The stream is bounded: changes up to this index may be gone.
+    /// Changes up to this log index may have been trimmed, because the change stream is bounded.
     public var forgottenIndex: UInt64 = 0
 }
 
 extension StoreReader {
+    /// Returns the audit log entries that match the query and that this reader may see.
     public func audit(_ query: AuditQuery) throws(StoreError) -> AuditPage {
         var page = AuditPage()
         guard hasChanges else { return page }
@@ -37,19 +40,19 @@ extension StoreReader {
             .integer(query.untilNanoseconds))
         if let agent = query.agentID { parts.require("agent_id = ?", .text(agent)) }
         if let id = query.id { parts.require("id = ?", .text(id)) }
-        let asker =
+        let credentialSQL =
             hasKeys ? "(SELECT credential FROM askers WHERE entry_index = number >> \(Change.placeBits))" : "NULL"
         let statement = try database.statement(
             """
             SELECT number, at, kind, agent_id, origin, id, other, detail,
-                CASE WHEN detail = '\(Change.renamed)' THEN before END, \(asker)
+                CASE WHEN detail = '\(Change.renamed)' THEN before END, \(credentialSQL)
             FROM changes \(parts.whereClause) ORDER BY number DESC
             """)
         defer { statement.reset() }
         try statement.bind(parts.arguments)
-        let asked = confined(to: query.namespace.flatMap { NamespaceSet(.read, by: [Grant(.read, in: $0 + "/**")]) })
+        let filtered = confined(to: query.namespace.flatMap { NamespaceSet(.read, by: [Grant(.read, in: $0 + "/**")]) })
         while try statement.step() {
-            guard let change = try confined(Change(statement)), try asked.confined(change) != nil else { continue }
+            guard let change = try confined(Change(statement)), try filtered.confined(change) != nil else { continue }
             let credential: Credential? = statement.isNull(9) ? nil : try Credential(stored: statement.blob(9))
             guard query.key == nil || query.key == credential?.kind.name else { continue }
             guard page.rows.count < query.limit else {
@@ -70,7 +73,8 @@ extension ApplyContext {
         try insert(.askers, [.integer(Int64(bitPattern: index)), credential.stored])
     }
 
-    /// The entry of the change itself may have further changes, so its asker goes next time.
+    /// Removes the credentials of entries before the one that made this change. That entry may have later changes, so
+    /// its credential is removed next time.
     func forgetAskers(before change: Int64) throws(StoreError) {
         guard meta.hasKeys else { return }
         let old = try rows(

@@ -1,15 +1,16 @@
-/// An import names its own ids and authors. What its key does not allow is taken out, and named, before any row of the
-/// store is compared with it.
+/// Applies a key's permissions to an import, which specifies its own ids and authors. Rows that the key does not allow
+/// are removed and reported before they are compared with any stored row.
 extension ApplyContext {
     private var narrowPermit: Permit? { admission.permit.flatMap { $0.rights.contains(.admin) ? nil : $0 } }
 
     func admits(imported memory: Memory, _ report: inout ImportReport) throws(StoreError) -> Bool {
-        guard let permit = narrowPermit, let objection = try objection(of: permit, toRow: memory) else { return true }
-        report.refuse(memory, "denied by " + objection)
+        guard let permit = narrowPermit, let reason = try objection(of: permit, toRow: memory) else { return true }
+        report.refuse(memory, "denied by " + reason)
         return false
     }
 
-    /// The row as a key without `admin` may bring it: with the key's agent as its author, and not dated in the future.
+    /// Returns the row as a key without `admin` may import it: authored by the key's agent, and not dated in the
+    /// future.
     func attributed(_ sent: Memory, at: String) throws(StoreError) -> Memory {
         guard meta.hasIntegrityRules, let permit = narrowPermit, !permit.may(.admin, in: sent.namespace) else {
             return sent
@@ -17,7 +18,7 @@ extension ApplyContext {
         var row = sent
         if Timestamp.isLater(row.createdAt, than: at) { row.createdAt = at }
         if Timestamp.isLater(row.updatedAt, than: at) { row.updatedAt = at }
-        // Importing a text that is here already does not make the importer its author.
+        // Importing text that already exists does not make the importer its author.
         if let held = try memory(alike: spelled(row.namespace), row.title)?.memory, held.id.hasSameBytes(as: row.id),
             held.content.hasSameBytes(as: row.content)
         {
@@ -30,28 +31,30 @@ extension ApplyContext {
     }
 
     private func objection(of permit: Permit, toRow row: Memory) throws(StoreError) -> String? {
-        if let objection = objection(toWritingIn: row.namespace) { return objection }
+        if let reason = objection(toWritingIn: row.namespace) { return reason }
         let names: [String?] = [
             MetadataFields(metadata: row.metadata).agentID,
-            // Any value, null too, would take the place of the name that is stored.
+            // Check any value, including null, because it would replace the stored writer name.
             row.metadataObject[Authorship.writerKey].map { $0.stringValue ?? $0.text },
         ]
         for case let name? in names where !permit.may(.admin, in: row.namespace) {
-            if let objection = objection(toActingFor: name) { return objection }
+            if let reason = objection(toActingFor: name) { return reason }
         }
         let live = try memory(id: row.id)?.memory
         let archived = try archivedRow(row.id)?.memory
         let holders: [Memory] = [live, archived].compactMap { $0 }
-        // Aliases outlast their entity, and would come to whoever takes its id.
+        // Aliases outlive their entity, and would pass to any memory that reuses its id.
         let hasAliases = try self.row("SELECT 1 FROM aliases WHERE entity_id = ?1 LIMIT 1", [.text(row.id)]) { _ in true
         }
         let isFree = holders.isEmpty ? hasAliases == nil : holders.allSatisfy { permit.may(.write, in: $0.namespace) }
         return isFree ? nil : Permit.objectionPrefix + "it has no right to this id"
     }
 
-    /// Call it when the memories are in, because the other lists hang on them.
-    func confine(_ rows: inout ImportCommand, _ rest: inout MovedRows?, _ report: inout ImportReport) throws(StoreError)
-    {
+    /// Removes the links, aliases and other rows that the key may not import. Call it after importing the memories,
+    /// because these rows refer to them.
+    func confine(
+        _ rows: inout ImportCommand, _ extras: inout MovedRows?, _ report: inout ImportReport
+    ) throws(StoreError) {
         guard let permit = narrowPermit else { return }
         for var row in exchange(&rows.archived, with: []) where try admits(imported: row.memory, &report) {
             row.memory = try attributed(row.memory, at: rows.at)
@@ -77,21 +80,21 @@ extension ApplyContext {
         try keep(&rows.links, "links", need)
         try keep(&rows.aliases, "aliases") { (.write, $0.entityID) }
         try keep(&rows.standards, "standards") { permit.may(.admin, in: $0.namespace) ? (.admin, $0.memoryID) : nil }
-        for (place, row) in rows.standards.enumerated() where try standard(of: row.namespace) == nil {
-            guard let parent = row.parent, let objection = try objection(toParent: parent, of: row.namespace) else {
+        for (position, row) in rows.standards.enumerated() where try standard(of: row.namespace) == nil {
+            guard let parent = row.parent, let reason = try objection(toParent: parent, of: row.namespace) else {
                 continue
             }
-            rows.standards[place].parent = nil
-            report.errors.add("parent of the standard of \(row.namespace): denied by \(objection)")
+            rows.standards[position].parent = nil
+            report.errors.add("parent of the standard of \(row.namespace): denied by \(reason)")
         }
-        guard var moved = rest else { return }
+        guard var moved = extras else { return }
         try keep(&moved.archivedLinks, "archived_links", need)
         try keep(&moved.linkHistory, "link_history", need)
         try keep(&moved.setLives, "set_lives") { (.write, $0.key) }
-        // These hold other agents' votes and addresses.
+        // These rows contain other agents' votes and webhook URLs, so only an admin key may import them.
         try keep(&moved.requests, "pending") { _ in nil }
         try keep(&moved.subscriptions, "subscriptions") { _ in nil }
-        rest = moved
+        extras = moved
     }
 
     private func namespace(of id: String, _ arriving: [Memory]) throws(StoreError) -> String? {

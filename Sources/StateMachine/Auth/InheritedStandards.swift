@@ -1,8 +1,10 @@
-/// Standards apply to everyone who works under them, so a key sees those that its own namespaces inherit, even where it
-/// may not read. A parent grants this only if one of its administrators named it: one that was derived from a dash in
-/// the name, or came with an import, may belong to another team.
+/// Lets a key see the standards that its namespaces inherit, even in namespaces that it may not read, because those
+/// standards apply to its work.
+///
+/// A parent's standard is visible in this way only if one of the parent's administrators named it as the parent. A
+/// parent that was derived from a dash in the name, or that came from an import, may belong to another team.
 extension StoreReader {
-    /// Those of the namespaces whose standard the key may see.
+    /// Filters namespaces to those whose standard the key may see.
     public func withVisibleStandard(_ names: [String]) throws(StoreError) -> [String] {
         var visible: [String] = []
         for name in names where try showsStandard(of: name) { visible.append(name) }
@@ -48,7 +50,8 @@ extension ApplyContext {
         return readable.contains(parent) || parent.hasSameBytes(as: StandardRow.everyNamespace)
     }
 
-    /// A key may repeat the parent that the namespace has, so that a script can run again.
+    /// Checks that the key may name this parent. Repeating the current parent is always allowed, so that a setup script
+    /// can run again.
     func objection(toParent parent: String, of namespace: String) throws(StoreError) -> String? {
         guard !mayInherit(from: parent), try !(standard(of: namespace)?.parent).hasSameBytes(as: parent) else {
             return nil

@@ -1,22 +1,22 @@
-// Apply judges the key of a command again, by the keys of its own index. So a revocation holds for every later entry,
-// however far behind the node was that took the request.
+// Authenticates a command's credential and checks its key's permissions, using the keys at the command's log index. A
+// revocation therefore affects every later entry, however far behind the node that received the request was.
 //
-// A key narrows the two rules that exist anyway: what it cannot read is not visible, and where it cannot write every
-// verdict denies. This file adds what those two do not cover.
+// A key restricts the two existing checks: namespaces that it cannot read are not visible, and policy evaluation denies
+// writes where it cannot write. This file adds the checks that those two do not cover.
 
-/// What the credential of the command being applied comes to.
+/// The result of authenticating the command being applied.
 struct Admission {
     var credential: Credential?
-    /// nil: no key narrows the command.
+    /// The permissions of the caller's key, or nil if no key restricts the command.
     var permit: Permit?
-    /// What exists for the command.
+    /// The namespaces that are visible to the command, or nil for all.
     var namespaces: NamespaceSet?
-    /// The command only adds rows, so the right to notify is enough for an inbox.
+    /// Whether the command only adds rows, in which case the `notify` permission is enough to write to an inbox.
     var isSending = false
 }
 
 extension Command {
-    /// Nodes propose these by themselves, without a credential.
+    /// Whether nodes propose this command themselves, without a credential.
     public var isProposedByNodes: Bool {
         switch self {
         case .touch, .collect, .settle, .setVectors, .push, .notePeers, .askTime, .tellTime, .migrateRows: true
@@ -28,7 +28,8 @@ extension Command {
 }
 
 extension ApplyContext {
-    /// - Returns: false when the caller is not let in at this index.
+    /// Checks the envelope's credential against the current keys, and sets `auth` and `caller` from it.
+    /// - Returns: false if authentication fails.
     func admit(_ envelope: CommandEnvelope) -> Bool {
         admission = Admission(credential: envelope.credential)
         switch envelope.credential?.kind {
@@ -38,10 +39,13 @@ extension ApplyContext {
         case .peer: if case .push = envelope.command { return true } else { return false }
         case .key(let id):
             guard let permit = keys.permits[id], permit.key.isLive(at: entryTime) else { return false }
-            (admission.permit, admission.namespaces) = (permit, permit.namespaces(for: .read))
+            admission.permit = permit
+            admission.namespaces = permit.namespaces(for: .read)
             caller = permit.key.agentID
             switch envelope.command {
-            case .push where permit.rights.contains(.sync): (admission.permit, admission.namespaces) = (nil, nil)
+            case .push where permit.rights.contains(.sync):
+                admission.permit = nil
+                admission.namespaces = nil
             case .forget, .purge: admission.namespaces = permit.namespaces(for: .write)
             case .decide: admission.namespaces = permit.namespaces(for: .approve)
             case .storeBatch: admission.isSending = true
@@ -56,14 +60,15 @@ extension ApplyContext {
             to: admission.isSending && MessageRow.isInbox(namespace) ? .notify : .write, in: namespace)
     }
 
-    /// The list has no default, so a new command cannot be added without saying which right it needs.
+    /// Checks the key's permission for a command. The switch has no default case, so a new command cannot be added
+    /// without deciding which permission it needs.
     func objection(of permit: Permit, to command: Command) throws(StoreError) -> String? {
         func everywhere(_ role: Access) -> String? { permit.objection(to: role, in: Grant.everywhere) }
         switch command {
         case .link(let link): return try objection(toChanging: link.key.sourceID)
         case .signedLink(let signed): return try objection(toChanging: signed.link.key.sourceID)
         case .unlink(let link): return try objection(toChanging: link.sourceID)
-        case .invalidate(let end): return try objection(toChanging: end.key.sourceID)
+        case .invalidate(let invalidation): return try objection(toChanging: invalidation.key.sourceID)
         case .registerEntity(let entity): return objection(toWritingIn: entity.namespace)
         case .forget(let forget): return forget.namespace.flatMap(objection(toWritingIn:))
         case .purge(let purge):
@@ -81,11 +86,11 @@ extension ApplyContext {
         case .touch: return meta.hasIntegrityRules ? nil : everywhere(.admin)
         case .key, .notePeers, .importRows, .settle, .askTime, .tellTime, .migrateRows:
             return everywhere(.admin)
-        // These ask about each row that they reach.
+        // These commands check the permission for each row that they access.
         case .store, .storeBatch, .update, .delete, .governed, .decide, .archive, .restore, .consolidate, .mergeRows,
             .moveIn, .moveSigned, .unsubscribe:
             return nil
-        // No request says this: a node adds it to a write that was allowed.
+        // Clients cannot request this command. A node proposes it after a write that was allowed.
         case .setVectors: return nil
         }
     }
@@ -97,12 +102,14 @@ extension ApplyContext {
         return "\(Permit.objectionPrefix)it belongs to '\(permit.key.agentID)', not to '\(agent)'"
     }
 
-    /// What is not visible gets no objection, so that it is answered like what does not exist.
+    /// Checks the permission to change a memory. An invisible memory is not denied here, so that it is reported as not
+    /// found.
     func objection(toChanging id: String) throws(StoreError) -> String? {
         try visibleMemory(id: id).flatMap { objection(toWritingIn: $0.memory.namespace) }
     }
 
-    /// Any writer can give a memory the tag or the title of a standard, and as its author would own the namespace.
+    /// Refuses to adopt another agent's memory as the standard. Any writer can give a memory the tag or title of a
+    /// standard, and as its author would then own the namespace.
     func refusal(ofAdopting memory: Memory) -> Outcome? {
         guard admission.permit != nil else { return nil }
         let isOwn = [asker, StandardRow.owner].contains { Authorship.isSame(memory.author, $0) }
@@ -114,13 +121,13 @@ extension ApplyContext {
     }
 
     private func objection(of permit: Permit, toSetting command: StandardCommand) throws(StoreError) -> String? {
-        if let objection = permit.objection(to: .admin, in: command.namespace) { return objection }
-        if let parent = command.parent, let objection = try objection(toParent: parent, of: spelled(command.namespace))
-        {
-            return objection
+        if let reason = permit.objection(to: .admin, in: command.namespace) { return reason }
+        if let parent = command.parent, let reason = try objection(toParent: parent, of: spelled(command.namespace)) {
+            return reason
         }
         if let id = command.memoryID {
-            // Being a standard takes a memory out of the hands of those who write where it is.
+            // Making a memory a standard stops ordinary writers in its namespace from changing it, so it needs `admin`
+            // there.
             return try visibleMemory(id: id).flatMap { permit.objection(to: .admin, in: $0.memory.namespace) }
         }
         guard let id = try standard(of: spelled(command.namespace))?.memoryID, let held = try memory(id: id)?.memory,

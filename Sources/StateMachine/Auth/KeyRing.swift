@@ -1,60 +1,66 @@
-// The table of keys in memory, so that neither the door nor apply pays a query for a request.
+// An in-memory copy of the key table, so that neither request authentication nor apply needs a query.
 
 import Synchronization
 
-/// A key with what follows from its grants.
+/// An access key with the permissions precomputed from its grants.
 public final class Permit: Sendable {
     public let key: AccessKey
     public let id: KeyID
-    /// What it may do in some namespace, and of `Access.clusterWide` what it may do in all.
+    /// The permissions that the key has in at least one namespace. Those in `Access.clusterWide` are included only if
+    /// it has them in all namespaces.
     public let rights: Access
     private let setsByBit: [NamespaceSet?]
 
     init(_ key: AccessKey) {
-        var rights = Access.open
+        var granted = Access.open
         for grant in key.grants {
-            rights.formUnion(grant.roles.implied.subtracting(grant.pattern == Grant.everywhere ? [] : .clusterWide))
+            granted.formUnion(grant.roles.implied.subtracting(grant.pattern == Grant.everywhere ? [] : .clusterWide))
         }
-        let grants = key.grants + [Grant(rights.intersection([.read, .write]), in: MessageRow.inbox(of: key.agentID))]
+        let grants = key.grants + [Grant(granted.intersection([.read, .write]), in: MessageRow.inbox(of: key.agentID))]
         self.key = key
-        self.rights = rights
+        self.rights = granted
         id = key.id
         setsByBit = (0..<UInt8.bitWidth).map { NamespaceSet(Access(rawValue: 1 << $0), by: grants) }
     }
 
-    /// - Parameter role: a single one.
+    /// Returns the namespaces in which the key has a role, or nil for all namespaces.
+    /// - Parameter role: exactly one role.
     public func namespaces(for role: Access) -> NamespaceSet? { setsByBit[role.rawValue.trailingZeroBitCount] }
 
+    /// Whether the key has a single role in a namespace.
     public func may(_ role: Access, in namespace: String) -> Bool { namespaces(for: role)?.contains(namespace) ?? true }
 
-    /// A denial that begins so comes from the caller's key, and not from a policy.
+    /// The prefix of a denial reason that comes from the caller's key rather than from a policy.
     public static let objectionPrefix = "the key: "
 
+    /// Returns the reason why the key lacks a role in a namespace, or nil if it has the role.
     public func objection(to role: Access, in namespace: String) -> String? {
         if may(role, in: namespace) { return nil }
-        // A model that named no namespace has no other way to learn where it may write.
+        // Name a namespace where the key has the role. An LLM client that gave no namespace has no other way to find
+        // one.
         let granted = key.grants.first { $0.roles.implied.contains(role) }
         let hint: String = granted.map { ", but has it in '\($0.pattern)'" } ?? ""
         return "\(Self.objectionPrefix)it has no right '\(role.names.joined())' in '\(namespace)'\(hint)"
     }
 
-    /// Rights to a register are those in a namespace of this name.
+    /// Returns the pseudo-namespace whose permissions govern a register.
     public static func namespace(ofRegister key: String) -> String { "_registers/" + key }
 }
 
+/// The cluster's access keys and authentication mode at one log index.
 public struct KeyRing: Sendable {
-    /// Raw values are stored.
+    /// Whether callers must authenticate with a key. Raw values are stored.
     public enum Mode: Int64, Sendable {
-        /// No key was ever made.
+        /// No key has ever been created, so authentication is off.
         case open = 0
-        /// Keys are honoured, and callers without one are still served.
+        /// Keys are checked, but callers without one are still served.
         case optional = 1
         case required = 2
     }
 
     public internal(set) var mode = Mode.open
     public internal(set) var permits: [KeyID: Permit] = [:]
-    /// The ring is that of this entry of the log, and of all later ones until it changes.
+    /// The log index of the last change to the ring, or the applied index when it was loaded.
     var index: UInt64 = 0
 
     init() {}
@@ -70,9 +76,10 @@ public struct KeyRing: Sendable {
         }
     }
 
-    /// The time of the lookup depends on the public id alone.
-    public func permit(_ proof: AccessKey.Proof, hash: [UInt8]) -> Permit? {
-        guard let permit = permits[KeyID(hash: hash)], permit.key.proof == proof else { return nil }
+    /// Looks up a key by its hash. The timing depends only on the public key id, so it reveals nothing about the
+    /// secret.
+    public func permit(_ kind: AccessKey.Proof, hash: [UInt8]) -> Permit? {
+        guard let permit = permits[KeyID(hash: hash)], permit.key.proof == kind else { return nil }
         return SHA256Digest.areEqual(permit.key.hash, hash) ? permit : nil
     }
 
@@ -81,7 +88,8 @@ public struct KeyRing: Sendable {
         permits.values.sorted(by: Self.isOlder).map(\.key)
     }
 
-    /// A ring that is full stays so, and apply asks this for every further key.
+    /// Returns the oldest expired or revoked key. It avoids sorting, because apply calls it for every new key once the
+    /// ring is full.
     func oldestEnded(at nanoseconds: Int64) -> Permit? {
         permits.values.filter { !$0.key.isLive(at: nanoseconds) }.min(by: Self.isOlder)
     }
@@ -91,14 +99,15 @@ public struct KeyRing: Sendable {
     }
 }
 
-/// The ring as other threads see it. It is advanced before the rows of its entries can be read, so whoever looks at it
-/// after a read knows of every revocation that came before those rows.
+/// Publishes the key ring to other threads. It is updated before the rows of the same entries become readable, so a
+/// check after a read sees every revocation that preceded those rows.
 final class PublishedKeys: Sendable {
     private let state = Mutex(KeyRing())
 
     var ring: KeyRing { state.withLock { $0 } }
 
-    /// A batch that found no room on the disk is applied again, and must not bring a revoked key back meanwhile.
+    /// Publishes a ring only if it is newer. A batch that failed on a full disk is applied again, and must not
+    /// reinstate a revoked key meanwhile.
     func advance(to ring: KeyRing) { state.withLock { if ring.index > $0.index { $0 = ring } } }
 }
 

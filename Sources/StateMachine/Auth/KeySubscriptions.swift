@@ -1,4 +1,5 @@
-/// A webhook goes on reading for whoever made it, so it ends with their key.
+/// Ends a webhook subscription when its creator's key expires or is revoked, because the webhook keeps reading on that
+/// agent's behalf.
 extension ApplyContext {
     func tieToKey(subscription id: String) throws(StoreError) {
         guard let permit = admission.permit else { return }
@@ -12,8 +13,9 @@ extension ApplyContext {
         }
     }
 
-    /// This runs before every command, so nothing that is stored after the end of a key is told to its webhooks. The
-    /// remembered time only spares the query: a node that has just started looks earlier, and finds nothing to end.
+    /// Removes the subscriptions of expired and revoked keys. It runs before every command, so that nothing stored
+    /// after a key ends reaches its webhooks. The cached time only avoids the query: a restarted node checks earlier
+    /// and finds nothing to remove.
     func endSubscriptionsOfEndedKeys() throws(StoreError) {
         guard keys.mode != .open, entryTime >= subscriptionsCheckNanoseconds else { return }
         subscriptionsCheckNanoseconds = .max

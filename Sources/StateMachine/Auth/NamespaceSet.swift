@@ -1,20 +1,21 @@
-/// The namespaces in which a key has some right. Wherever a set is optional, nil stands for all namespaces.
+/// The namespaces in which a key has a permission. Wherever the set is optional, nil means all namespaces.
 public struct NamespaceSet: Hashable, Sendable {
     private struct Place: Hashable, Sendable {
         var bytes: [UInt8]
         var isSubtree: Bool
     }
 
-    /// The names as bytes, because a recall asks about every namespace of the store.
+    /// The names as bytes, for speed: a recall checks every namespace of the store against them.
     private var places: [Place] = []
     private(set) var names: [String] = []
-    /// All that lies below these belongs to the set.
+    /// The namespaces whose descendants also belong to the set.
     fileprivate var roots: [String] = []
 
     init?(_ access: Access, by grants: [Grant]) {
         for grant in grants where grant.roles.implied.contains(access) {
             if grant.pattern == Grant.everywhere { return nil }
-            // The store keeps a namespace as it was first typed, with its accents composed or not.
+            // The store keeps a namespace as it was first typed, so match both its composed and decomposed Unicode
+            // forms.
             let spellings = ComposedText.variants(of: grant.root)
             names += spellings
             for name in spellings { places.append(Place(bytes: Array(name.utf8), isSubtree: grant.isSubtree)) }
@@ -24,13 +25,14 @@ public struct NamespaceSet: Hashable, Sendable {
 
     public var isEmpty: Bool { names.isEmpty }
 
+    /// Whether the namespace is in the set or below one of its subtree roots, compared byte by byte.
     public func contains(_ namespace: String) -> Bool {
         var text = namespace
         return text.withUTF8 { (name) -> Bool in
-            for place in places where name.count >= place.bytes.count {
-                let end = place.bytes.count
-                let isBelow = place.isSubtree && name.count > end && name[end] == UInt8(ascii: "/")
-                if isBelow || name.count == end, name.starts(with: place.bytes) { return true }
+            for pattern in places where name.count >= pattern.bytes.count {
+                let end = pattern.bytes.count
+                let isBelow = pattern.isSubtree && name.count > end && name[end] == UInt8(ascii: "/")
+                if isBelow || name.count == end, name.starts(with: pattern.bytes) { return true }
             }
             return false
         }
@@ -51,7 +53,7 @@ extension NamespaceSet {
         return texts
     }
 
-    /// A query of its own has no order to keep, so SQLite answers it from the index of namespaces.
+    /// Returns a subquery for the rows in the set. It has no ordering, so SQLite can use the namespace index.
     func selecting(_ column: String, from table: String) -> String {
         "SELECT \(column) FROM \(table) WHERE \(condition(on: "namespace"))"
     }
@@ -60,13 +62,14 @@ extension NamespaceSet {
 extension QueryParts {
     mutating func require(_ column: String, within set: NamespaceSet?) {
         guard let set else { return }
-        // The plus keeps SQLite from choosing an index for this, so a query has the same plan for every key.
+        // The unary plus stops SQLite from using an index for this condition, so a query has the same plan for every
+        // key.
         require(set.condition(on: "+" + column), with: set.bounds.map { .text($0) })
     }
 }
 
 extension StoreReader {
-    /// The same state, in which only these namespaces exist.
+    /// Returns a reader of the same state that sees only these namespaces.
     /// - Parameter agentID: the agent of the key.
     public func confined(to namespaces: NamespaceSet?, agentID: String? = nil) -> StoreReader {
         var reader = self
@@ -75,18 +78,20 @@ extension StoreReader {
         return reader
     }
 
+    /// Whether this reader's key may read the namespace.
     public func reaches(_ namespace: String) -> Bool { namespaces?.contains(namespace) ?? true }
 
     /// Sorting this many rows takes a few milliseconds.
     private static let fewRowsMax: Int64 = 5_000
 
-    /// Names the rows within reach if they are few, so that a query need not pass over everybody else's.
-    /// - Returns: what it then has to select from.
+    /// Restricts a query to the key's rows by row number if there are few of them, so that it need not scan other
+    /// namespaces.
+    /// - Returns: the FROM clause that the query must then use, or nil if no condition was added.
     func fewMemories(_ parts: inout QueryParts) throws(StoreError) -> String? {
         guard let namespaces else { return nil }
         let own = namespaces.selecting("row", from: "memories")
         let bounds: [QueryParts.Argument] = namespaces.bounds.map { .text($0) }
-        // Rows that are a large part of the store are soon found in any order.
+        // If the key's rows are a large share of the store, a scan in any order finds them quickly.
         let limit = min(Self.fewRowsMax, rowsEver / 20)
         let statement = try database.statement("SELECT count(*) FROM (\(own) LIMIT ?)")
         guard let count = try rows(statement, bounds + [.integer(limit)]).first, count < limit else { return nil }
@@ -94,7 +99,7 @@ extension StoreReader {
         return "memories NOT INDEXED"
     }
 
-    /// What is left of a change for this reader; nil when it happened out of its reach.
+    /// Returns the change without the fields that this reader may not see, or nil if it may not see the change at all.
     public func confined(_ change: Change) throws(StoreError) -> Change? {
         guard namespaces != nil else { return change }
         func isLive(_ id: String?) throws(StoreError) -> Bool {
@@ -104,7 +109,7 @@ extension StoreReader {
         switch change.kind {
         case .stored, .restored, .deleted, .archived, .expired, .queued, .voted, .decided:
             if let before = change.before, !reaches(before.namespace) { seen.before = nil }
-            // A memory that was moved away has changed the namespace that it left.
+            // A move to a hidden namespace is reported as a change in the namespace that the memory left.
             if change.other.map(reaches) != true { seen.other = seen.before?.namespace }
             return seen.other == nil ? nil : seen
         case .linked, .unlinked, .invalidated:
@@ -118,7 +123,7 @@ extension StoreReader {
         }
     }
 
-    /// The number of rows within reach that match, counted up to a limit.
+    /// Counts the readable rows that match a full-text query, up to a limit.
     func rowsInReach(
         matching words: String, _ directory: RowDirectory, _ filter: RowFilter, limit: Int
     ) throws(StoreError) -> Int {

@@ -1,21 +1,22 @@
-/// A key's answers are ranked among its own rows, because ranks among all would tell what the others hold.
+/// Provides ranking statistics over only the rows that a key may read. Store-wide statistics would leak information
+/// about other namespaces.
 extension StoreReader {
     private static let measuredRowsMax = 64
 
-    /// - Returns: nil when all rows are within reach.
+    /// - Returns: nil if the reader may read all rows.
     func ownRows() throws(StoreError) -> OwnRank.Rows? {
         guard let namespaces else { return nil }
         let directory = index.view().directory
         let filter = RowFilter(namespaces, directory: directory)
         let count = filter.namespaceRows(directory) ?? 0
-        // Each namespace gives its newest rows, as many as its share of all.
+        // Sample the newest rows of each namespace, in proportion to its row count.
         var sample = [Int64]()
         var passed = 0
         for number in filter.namespaces ?? [] {
-            let facts = directory.namespaces[Int(number) - 1]
-            passed += facts.rows
+            let info = directory.namespaces[Int(number) - 1]
+            passed += info.rows
             let wanted = passed * Self.measuredRowsMax / max(count, Self.measuredRowsMax)
-            var row = facts.last
+            var row = info.last
             while row != 0, sample.count < wanted, let packed = directory.packed(row) {
                 sample.append(row)
                 row = packed.previous

@@ -7,7 +7,7 @@ public struct SharedLimit: Sendable {
 
     /// How many more an agent may take.
     /// - Parameters:
-    ///   - held: what this agent has.
-    ///   - total: what all agents have together.
+    ///   - held: the amount that this agent holds.
+    ///   - total: the amount that all agents hold together.
     public func available(held: Int, total: Int) -> Int { max(0, capacity - total - held + 1) / 2 }
 }

@@ -1,7 +1,9 @@
-/// An approval satisfies a policy, and makes up for no right. While a request waits, its key may be revoked, and its
-/// memory may be moved or become a standard.
+/// Checks the requester's key permissions again when a pending action is approved. Approval satisfies the policy but
+/// grants no permission, and while the action waited, the key may have been revoked, or the memory moved or made a
+/// standard.
 extension ApplyContext {
-    /// Any key of the requester will do, so that a request outlasts a rotation and the expiry of a short-lived key.
+    /// Accepts any key of the requester, so that a pending action survives a key rotation or the expiry of a
+    /// short-lived key.
     func refusal(ofWaiting request: GovernedCommand) throws(StoreError) -> Outcome? {
         let permits = keys.permits.values.filter { $0.key.agentID.hasSameBytes(as: request.caller) }
         guard !permits.isEmpty else { return nil }
@@ -9,8 +11,8 @@ extension ApplyContext {
         let governed: [String] = try rows(
             "SELECT namespace FROM standards WHERE standard_id = ?1", [.optional(replaced?.id)]
         ) { $0.text(0) }
-        let asked = Timestamp.parse(request.at) ?? entryTime
-        for permit in permits where !permit.key.isRevoked && permit.key.endNanoseconds > asked {
+        let requestedAt = Timestamp.parse(request.at) ?? entryTime
+        for permit in permits where !permit.key.isRevoked && permit.key.endNanoseconds > requestedAt {
             let mayWrite = written.allSatisfy { permit.may(.write, in: $0) }
             if mayWrite, governed.allSatisfy({ permit.may(.admin, in: $0) }) { return nil }
         }

@@ -1,55 +1,59 @@
-// One committed change, as the stream of changes keeps it.
+// The entries of the change stream, and the replication state of peers.
 //
-// A change does not hold the state after it. That state is either the row as it is now, or what the next change of the
-// same thing holds as `before`.
+// A change does not hold the resulting state. That state is either the current row, or the `before` of the next change
+// to the same item.
 
-/// What happened. Raw values are stored.
+/// The type of a change. Raw values are stored, and so are the case names, in dead letters.
 public enum ChangeKind: UInt8, Sendable, CaseIterable {
-    /// A memory was made, changed or renamed.
+    /// A memory was created, changed or renamed.
     case stored = 1
     case deleted = 2
     case archived = 3
     case restored = 4
-    /// A memory left because its time was over.
+    /// A memory expired and was removed.
     case expired = 5
     case linked = 6
     case unlinked = 7
-    /// A link was given an end.
+    /// A link's `valid_until` was set or cleared.
     case invalidated = 8
-    /// A write waits for approval.
+    /// A write was queued for approval.
     case queued = 9
     case voted = 10
     case decided = 11
     case standardSet = 12
     case standardCleared = 13
-    /// An archived memory was deleted for good.
+    /// An archived memory was permanently deleted.
     case purged = 14
-    /// An entity got another name.
+    /// An alias was added to an entity.
     case aliased = 15
-    /// A key was made or ended, or keys became required or optional; `detail` says which.
+    /// A key was created, replaced or revoked, or keys became required or optional. `detail` says which.
     case key = 16
     case signer = 17
 
     public var name: String { "\(self)" }
 }
 
+/// One committed change in the change stream.
 public struct Change: Hashable, Sendable {
-    /// Index of the entry, shifted left by `placeBits`, plus the place among the changes of that entry. Equal on all nodes.
+    /// The entry's log index shifted left by `sequenceBits`, plus the change's position within that entry. It is the
+    /// same on all nodes.
     public var number: Int64
-    /// The store's own time, nanoseconds since 1970 UTC.
+    /// The proposer's time for the entry, in nanoseconds since 1970 UTC.
     public var atNanoseconds: Int64
     public var kind: ChangeKind
-    /// Who asked for it; nil: nobody said.
+    /// The agent that requested the change, if known.
     public var agentID: String?
-    /// The other store that told of it; nil: it was made here.
+    /// The peer that the change came from, or nil for a local change.
     public var origin: String?
-    /// This names the memory, the link's source, the pending action, the entity, or the namespace of a standard.
+    /// Depending on the kind: the memory, the link's source, the pending action, the entity, or the namespace of a
+    /// standard.
     public var id: String
-    /// The memory's namespace, the link's target, the alias, the standard's memory.
+    /// Depending on the kind: the memory's namespace, the link's target, the alias, or the standard's memory.
     public var other: String?
-    /// The link's relation, the decision, `renamed` for a memory that got another title or namespace, or `announced`.
+    /// Depending on the kind: the link's relation, the decision, or one of the markers `renamed`, `announced` and
+    /// `otherID`.
     public var detail: String?
-    /// The memory before the change; nil: there was none, or the archive has it.
+    /// The memory before the change, or nil if it did not exist or is in the archive.
     public var before: Memory?
 
     public init(
@@ -68,19 +72,20 @@ public struct Change: Hashable, Sendable {
     }
 
     public static let placeBits: Int64 = 24
-    /// Detail of a memory that got another title or namespace.
+    /// The `detail` of a change to a memory's title or namespace.
     public static let renamed = "renamed"
-    /// Detail of a memory that somebody stored by itself: subscribers are told of it.
+    /// The `detail` of a single (not bulk) store, which is delivered to webhook subscribers.
     public static let announced = "announced"
-    /// Detail of what other stores have under this id, and this one had under another.
+    /// The `detail` of a change to a peer's id that was merged into a local memory with a different id.
     public static let otherID = "other id"
 
-    /// The origin of a change that only sends a memory to the peers again, because one of them has it wrong.
+    /// The origin of a change that only resends a memory to the peers, because one of them has a wrong version.
     public static let correction = "peer correction"
 
     /// The origin of the changes that a Mneme store pushed. No agent id contains a space.
     public static func origin(ofStore id: String) -> String { "store \(id)" }
 
+    /// Returns the number of the change at position `sequence` within the entry at `index`.
     public static func number(index: UInt64, place: Int64 = 0) -> Int64 {
         Int64(truncatingIfNeeded: index) << placeBits | place
     }
@@ -89,30 +94,32 @@ public struct Change: Hashable, Sendable {
     public static func index(ofNumber number: Int64) -> UInt64 { UInt64(bitPattern: number >> placeBits) }
 }
 
-/// Another store that is told of changes here.
+/// Another store that this one pushes its changes to.
 public struct Peer: Hashable, Sendable {
     public var address: String
-    /// It has everything up to this change.
+    /// The peer has acknowledged all changes up to this number.
     public var acked: Int64
-    /// Telling it failed after this change was there.
+    /// Pushing to the peer failed after this change was made.
     public var failed: Int64
-    /// Where copying the whole store stands; empty: nothing is being copied.
+    /// The position of a full copy to the peer, or empty if none is in progress.
     public var copy: String
-    /// Everything it had up to this `updated_at` has been read; nil: nothing yet.
+    /// All of the peer's rows up to this `updated_at` have been pulled. It is nil before the first pull.
     public var pulledThrough: String?
     public var addedAt: String
-    /// When it last took something.
+    /// The time at which the peer last accepted a push.
     public var ackedAt: String?
-    /// Changes that it refused for good.
+    /// The number of changes that the peer refused permanently.
     public var parkedCount: Int64
 }
 
-/// How far the peers are, kept in memory for those who wait for them.
+/// The replication progress of all peers, kept in memory for writes that wait for a quorum.
 public struct PeerStanding: Hashable, Sendable {
+    /// The progress of one peer, as change numbers. See `Peer.acked` and `Peer.failed`.
     public struct Position: Hashable, Sendable {
         public var acked: Int64
         public var failed: Int64
-        /// The newest changes that it answered with an error. `acked` passes over them, but it lacks them.
+        /// The newest changes that the peer rejected with an error. `acked` moves past them, although the peer does not
+        /// have them.
         public var rejected: Set<Int64>
         public init(acked: Int64, failed: Int64, rejected: Set<Int64> = []) {
             self.acked = acked

@@ -1,26 +1,25 @@
-// The stream of changes: a row for everything that a command did, for all who want to know.
+// The change stream: one row for each change that a command made, read by peers, subscribers and the audit log.
 //
-// The table `changes` is bounded and holds only changes that their entries really made. Every removal from it is noted
-// in `changes_removed`, so that a reader that was passed over notices. The tombstones of deleted memories are kept
-// here too.
+// The `changes` table is bounded and holds only changes that really happened. `changes_removed` records how far it was
+// trimmed, so that a slow reader can detect a gap. This file also maintains the tombstones of deleted memories.
 
-/// Bounds of the stream; the same on every node, because they decide what is removed.
+/// The size limits of the change stream. They must be the same on every node, because they determine which rows are
+/// removed.
 enum ChangeLimits {
     static let countMax: Int64 = 100_000
     /// The earlier states of memories take at most this many bytes.
     static let beforeBytesMax: Int64 = 64 << 20
     static let ageNanosecondsMax: Int64 = 7 * 86_400 * 1_000_000_000
-    /// Removed together, so that most entries remove nothing.
+    /// Old rows are removed in batches of this size, so that most entries remove nothing.
     static let removedTogether = 256
     static let tombstonesMax: Int64 = 500_000
     static let clocksMax: Int64 = 1_000
     static let peersMax = 100
     static let parkedMax: Int64 = 10_000
-    /// One subscription keeps at most this many refused changes.
     static let parkedOfSubscriberMax: Int64 = 1_000
 }
 
-/// What apply remembers of the stream between entries; made from the tables at a start.
+/// The change stream's counters, which apply caches between entries and rebuilds from the tables at startup.
 struct ChangeCounters {
     var count: Int64
     var beforeBytes: Int64
@@ -28,7 +27,7 @@ struct ChangeCounters {
     var otherIDs: Int64
     /// Number of the newest change ever made.
     var last: Int64
-    /// Place of the next change among those of this entry.
+    /// The position of the next change within the current entry.
     var place: Int64 = 0
 
     init(_ database: Database) throws(StoreError) {
@@ -37,20 +36,25 @@ struct ChangeCounters {
         tombstones = try database.integer("SELECT count(*) FROM tombstones")
         otherIDs = try database.integer("SELECT count(*) FROM other_ids")
         last = try database.integer(
-            "SELECT max(coalesce((SELECT max(number) FROM changes), 0), coalesce((SELECT number FROM changes_removed), 0))"
+            """
+            SELECT max(coalesce((SELECT max(number) FROM changes), 0), \
+            coalesce((SELECT number FROM changes_removed), 0))
+            """
         )
     }
 }
 
 extension ApplyContext {
+    /// Appends a change to the stream, adds a tombstone for a deletion, and trims old changes.
     /// - Parameters:
-    ///   - other, detail: as `Change` says.
-    ///   - before: the memory as it was.
+    ///   - other, detail: see `Change.other` and `Change.detail`.
+    ///   - before: the memory before the change.
     func record(
         _ kind: ChangeKind, id: String, other: String? = nil, detail: String? = nil, before: Memory? = nil
     ) throws(StoreError) {
         guard var counters = changeCounters else { return }
-        // Beyond what a number can say, which takes a forget of sixteen million memories, the rest counts as removed.
+        // An entry has about 16 million change numbers. Further changes, as from a huge forget, count as already
+        // trimmed.
         guard counters.place < 1 << Change.placeBits - 1 else { return try skipChange(&counters) }
         let number = Change.number(index: index, place: counters.place)
         var bytes: [UInt8]?
@@ -90,7 +94,7 @@ extension ApplyContext {
     private func removeOldChanges() throws(StoreError) {
         guard let counters = changeCounters else { return }
         let isLarge = counters.count > ChangeLimits.countMax || counters.beforeBytes > ChangeLimits.beforeBytesMax
-        // Age is looked at now and then; when, the log says.
+        // Check ages only occasionally, at log indexes that are the same on every replica.
         guard isLarge || (counters.place == 1 && index.isMultiple(of: 64)) else { return }
         let oldest = try rows(
             "SELECT number, at, length(before) FROM changes ORDER BY number LIMIT ?1",
@@ -98,7 +102,7 @@ extension ApplyContext {
         ) { (number: $0.int64(0), at: $0.int64(1), bytes: $0.int64(2)) }
         var last: Int64?
         for change in oldest {
-            // Never the newest one: it may be the only trace of what this entry did.
+            // Never remove the newest change, which may be the only record of this entry.
             let age = Timestamp.difference(logTime, change.at)
             guard isLarge || age > ChangeLimits.ageNanosecondsMax, change.number < counters.last else { break }
             try remove(.changes, key: [.integer(change.number)])
@@ -120,7 +124,7 @@ extension ApplyContext {
         }
     }
 
-    // MARK: tombstones
+    // MARK: Tombstones
 
     func isBuried(_ id: String) throws(StoreError) -> Bool { try database.hasTombstone(id) }
 
@@ -146,9 +150,9 @@ extension ApplyContext {
         changeCounters?.tombstones -= 1
     }
 
-    // MARK: other ids
+    // MARK: Ids that peers use for local memories
 
-    /// Another store has the memory under an id of its own.
+    /// Records that a peer has the local memory `memoryID` under a different id.
     func noteOtherID(_ id: String, of memoryID: String) throws(StoreError) {
         let known = try database.holderID(of: id)
         guard !known.hasSameBytes(as: memoryID) else { return }
@@ -160,13 +164,13 @@ extension ApplyContext {
         }
     }
 
-    /// The id under which this store has what another one calls so.
+    /// Returns the local id for an id that a peer uses.
     func ownID(of id: String) throws(StoreError) -> String {
         guard let counters = changeCounters, counters.otherIDs > 0, try memory(id: id) == nil else { return id }
         return try database.holderID(of: id) ?? id
     }
 
-    /// The id stands for a memory of its own from now on.
+    /// Removes the mapping of a peer's id, so that the id refers to a separate memory again.
     func forgetOtherID(_ id: String) throws(StoreError) {
         guard let counters = changeCounters, counters.otherIDs > 0 else { return }
         guard try row("SELECT 1 FROM other_ids WHERE id = ?1", [.text(id)], { _ in true }) != nil else { return }
@@ -179,7 +183,8 @@ extension ApplyContext {
         return try rows("SELECT id FROM other_ids WHERE memory_id = ?1 ORDER BY id", [.text(memoryID)]) { $0.text(0) }
     }
 
-    /// What leaves here leaves there too; by its own id alone the others would keep it, and tell of it again.
+    /// Records a memory's removal under each id that peers use for it. Otherwise they would keep the memory and send it
+    /// back.
     func recordOtherIDs(_ kind: ChangeKind, of removed: Memory) throws(StoreError) {
         for id in try otherIDs(of: removed.id) {
             try remove(.otherIDs, key: [.text(id)])
@@ -188,7 +193,7 @@ extension ApplyContext {
             if let claim = try database.claim(of: id),
                 !claim.content.hasSameBytes(as: WrittenText.withPlainLineEnds(removed.content))
             {
-                // The client that removes the memory has never seen this text.
+                // Archive this text, because the client that removes the memory has never seen it.
                 let at = Timestamp.text(nanoseconds: entryTime)
                 try keepInArchive(claim, reason: "merged into a memory that was removed", at: at)
             }
@@ -197,10 +202,10 @@ extension ApplyContext {
         }
     }
 
-    // MARK: times
+    // MARK: Timestamps
 
-    /// The time of a change of a row: later than the row's last one, whatever the clocks say. Other stores keep the later
-    /// of two rows, and would pass over this one otherwise.
+    /// Returns `at`, or one nanosecond after `previous` if `at` is not later. Peers keep the newer of two rows, so a
+    /// change must advance the timestamp even if clocks are wrong.
     func later(_ at: String, than previous: String) -> String {
         guard changeCounters != nil, let now = Timestamp.parse(at), let before = Timestamp.parse(previous),
             now <= before, before < .max

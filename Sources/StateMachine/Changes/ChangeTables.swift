@@ -1,41 +1,41 @@
-/// The replicated tables of feature level 3, as values: the stream of changes, and what is known of other stores.
+/// The replicated tables of feature level 3: the change stream and the state of peers.
 ///
 /// This is the DDL of schema 4. The tables may be written only through `ApplyContext.insert`, `update` and `remove`,
-/// because those tell the digest.
+/// because those update the digest.
 extension Table {
     /// One row for each change, oldest removed first.
     static let changes = Table(
         9, "changes", key: ["number"], ["at", "kind", "agent_id", "origin", "id", "other", "detail", "before"])
     /// One row: the newest change that was removed.
     static let changesRemoved = Table(10, "changes_removed", key: ["one"], ["number"])
-    /// Ids of deleted memories, which no other store may bring back.
+    /// The ids of deleted memories, which a peer's row must not bring back.
     static let tombstones = Table(11, "tombstones", key: ["id"], ["number"])
     /// The newest time that each sender of a push is known to have seen.
     static let clocks = Table(12, "clocks", key: ["receiver", "sender"], ["seen", "number"])
     static let peers = Table(
         13, "peers", key: ["address"],
         ["acked", "failed", "copy", "pulled_through", "added_at", "acked_at", "parked_count"])
-    /// What a peer or a subscriber refused for good. `again`: it is to be told once more.
+    /// Changes that a peer or a subscriber refused permanently. `again` marks those that are scheduled for a retry.
     static let parked = Table(14, "parked", key: ["address", "change"], ["kind", "id", "reason", "at", "again"])
 
-    /// One row: what time the nodes agree on.
+    /// One row: the `AgreedTime`.
     static let clock = Table(
         15, "clock", key: ["one"], ["round", "voters", "answers", "agreed", "agreed_round"])
 
-    /// Ids under which other stores have a memory of this one: who stores one title in two places makes two.
+    /// The ids that peers use for local memories. Storing one title at two stores creates two ids.
     static let otherIDs = Table(16, "other_ids", key: ["id"], ["memory_id"])
 
-    /// The change up to which a subscription has been told; without a row: nothing yet.
+    /// The last change that was delivered to each subscription. A subscription without a row has received nothing yet.
     static let cursors = Table(17, "cursors", key: ["subscription_id"], ["told"])
 
-    /// How the titles and namespaces are compared that were not typed so: `NameKeys`.
+    /// The composed Unicode form of each title and namespace that was stored in another form (see `NameKeys.swift`).
     static let nameKeys = Table(18, "name_keys", key: ["row"], ["namespace", "title"])
 
     static let ofChanges = [
         changes, changesRemoved, tombstones, clocks, peers, parked, clock, otherIDs, cursors, nameKeys,
     ]
 
-    /// What migrating to schema 4 runs.
+    /// The statements that migrate a store to schema 4.
     static let changeDefinitions = [
         """
         CREATE TABLE changes (

@@ -1,7 +1,7 @@
-/// How far other stores have been told, and which clocks they showed.
+/// Stores dead letters and the sync clocks of peers.
 ///
-/// The tables `peers`, `parked` and `clocks` only record this. Whether a peer took something is for the leader's sender
-/// to say.
+/// The tables `peers`, `parked` and `clocks` only record progress. The leader's replicator determines whether a peer
+/// accepted a change.
 extension ApplyContext {
     func isParked(_ change: Int64, of address: String) throws(StoreError) -> Bool {
         try row("SELECT 1 FROM parked WHERE address = ?1 AND change = ?2", [.text(address), .integer(change)]) { _ in
@@ -9,8 +9,9 @@ extension ApplyContext {
         } ?? false
     }
 
-    /// The oldest give way: what somebody will not take is told to people, not kept for it.
-    /// - Returns: false when it was refused before.
+    /// Adds or updates a dead letter. At `countMax` the oldest is evicted, because dead letters are a report for
+    /// operators, not a durable queue.
+    /// - Returns: false if the change was already dead-lettered.
     func park(
         _ item: ParkedItem, of address: String, at: String, countMax: Int64
     ) throws(StoreError) -> Bool {
@@ -32,16 +33,17 @@ extension ApplyContext {
     }
 
     func forgetParked(of address: String) throws(StoreError) {
-        let parked = try rows("SELECT change FROM parked WHERE address = ?1 ORDER BY change", [.text(address)]) {
+        let numbers = try rows("SELECT change FROM parked WHERE address = ?1 ORDER BY change", [.text(address)]) {
             $0.int64(0)
         }
-        for change in parked { try remove(.parked, key: [.text(address), .integer(change)]) }
+        for change in numbers { try remove(.parked, key: [.text(address), .integer(change)]) }
     }
 
-    // MARK: clocks
+    // MARK: Clocks
 
-    /// - Returns: what is known under the receiver's name, for the answer. Under the common name that is the sender alone:
-    ///   strangers share it.
+    /// Records the sender's clock under the receiver's name.
+    /// - Returns: the clocks recorded under that name, for the response. Unrelated senders share the empty name, so for
+    ///   it only the sender's own clock is returned.
     func noteClock(_ command: PushCommand) throws(StoreError) -> [PushReport.ClockEntry] {
         if let seen = command.clock {
             let known = try row(
@@ -113,7 +115,8 @@ extension PeerStanding {
 }
 
 extension Database {
-    /// Only the newest matter, because they are for writes that still wait.
+    /// Returns the newest 1,000 changes that a peer rejected. Older ones do not matter, because only writes that still
+    /// wait for a quorum need them.
     func rejectedChanges(of address: String) throws(StoreError) -> Set<Int64> {
         let query = try statement(
             "SELECT change FROM parked WHERE address = ?1 AND instr(reason, ?2) = 1 ORDER BY change DESC LIMIT 1000")

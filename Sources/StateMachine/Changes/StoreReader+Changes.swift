@@ -1,26 +1,30 @@
-// What other stores ask for, and what they are told: the stream of changes, rows by the time of their last change.
+// Queries for peer replication: the change stream, dead letters, and the pages of a full copy.
 //
-// These reads never pass over a change without saying so, or end a page of rows among equal times.
+// These reads never skip a change without reporting the gap, and paging never loses rows with equal sort keys.
 
-/// Changes after a number, and whether the reader was passed over.
+/// A page of the change stream, which also reports whether changes were missed.
 public struct ChangePage: Hashable, Sendable {
     public var changes: [Change]
-    /// Some of what came after the number asked for is no longer there.
+    /// Whether some changes after the requested number have already been trimmed.
     public var hasGap: Bool
-    /// Number of the newest change of all.
+    /// The number of the newest change in the whole stream.
     public var last: Int64
 }
 
 extension StoreReader {
+    /// Returns the changes after a change number, oldest first.
     /// - Parameters:
-    ///   - number: of the last change that is known; 0: none.
-    ///   - limit: changes at most.
+    ///   - number: the last change that the caller has seen, or 0 for none.
+    ///   - limit: the maximum number of changes.
     public func changes(after number: Int64, limit: Int) throws(StoreError) -> ChangePage {
         guard hasChanges else { return ChangePage(changes: [], hasGap: false, last: 0) }
         let removed = try database.integer("SELECT coalesce((SELECT number FROM changes_removed), 0)")
         let newest = try database.integer("SELECT coalesce((SELECT max(number) FROM changes), 0)")
         let statement = try database.statement(
-            "SELECT \(Table.changes.columns.joined(separator: ", ")) FROM changes WHERE number > ?1 ORDER BY number LIMIT ?2"
+            """
+            SELECT \(Table.changes.columns.joined(separator: ", ")) FROM changes \
+            WHERE number > ?1 ORDER BY number LIMIT ?2
+            """
         )
         defer { statement.reset() }
         try statement.bind(1, number)
@@ -30,7 +34,8 @@ extension StoreReader {
         return ChangePage(changes: found, hasGap: removed > number, last: max(removed, newest))
     }
 
-    /// What is known of the clocks of others under a receiver's name; under the common one, "", only the sender's.
+    /// Returns the sync clocks recorded under a receiver's name. For the shared empty name, only the sender's own clock
+    /// is returned.
     public func clock(receiver: String, sender: String) throws(StoreError) -> [PushReport.ClockEntry] {
         guard hasChanges else { return [] }
         let statement = try database.statement(
@@ -43,6 +48,7 @@ extension StoreReader {
         return found
     }
 
+    /// Returns the stored progress of all peers, ordered by address.
     public func peers() throws(StoreError) -> [Peer] {
         guard hasChanges else { return [] }
         let statement = try database.statement("SELECT \(Peer.columns) FROM peers ORDER BY address")
@@ -52,7 +58,7 @@ extension StoreReader {
         return found
     }
 
-    /// What a peer refused for good, newest first.
+    /// Returns the dead letters of a peer or subscription, newest first.
     public func parked(of address: String, limit: Int) throws(StoreError) -> [ParkedItem] {
         guard hasChanges else { return [] }
         let statement = try database.statement(
@@ -82,17 +88,17 @@ extension StoreReader {
         return found
     }
 
-    /// What a peer refused, oldest first, as changes that can be told once more.
+    /// Returns a peer's dead letters, oldest first, as changes that can be pushed again.
     public func parkedChanges(of address: String, limit: Int) throws(StoreError) -> [Change] {
         guard hasChanges else { return [] }
-        let parked = try database.rows(
+        let letters = try database.rows(
             "SELECT change, kind, id FROM parked WHERE address = ?1 ORDER BY change LIMIT ?2",
             [.text(address), .count(limit)]
         ) { (number: $0.int64(0), kind: $0.text(1), id: $0.text(2)) }
         var found: [Change] = []
-        for item in parked {
+        for item in letters {
             guard let kind = ChangeKind.allCases.first(where: { $0.name == item.kind }) else { continue }
-            // The stream may have dropped the change, and the items of a copy never were in it.
+            // The change may have been trimmed from the stream, and the items of a full copy were never in it.
             let kept = try changes(through: item.number, limit: 1).first { $0.number == item.number && $0.kind == kind }
             found.append(kept ?? Change(number: item.number, kind: kind, id: item.id))
         }
@@ -114,10 +120,10 @@ extension StoreReader {
         try database.titleHolder(for: memory)?.memory
     }
 
-    // MARK: the whole, for a store that is new or was away too long
+    // MARK: Full copy, for a peer that is new or too far behind
 
-    /// Memories in the order in which they were made here.
-    /// - Parameter row: the last one that was given out; 0: none.
+    /// Returns memories in the order in which they were inserted into this store.
+    /// - Parameter row: the last row number of the previous page, or 0 for the first page.
     public func memories(afterRow row: Int64, limit: Int) throws(StoreError) -> [(row: Int64, memory: Memory)] {
         let statement = try database.statement(
             "SELECT \(MemoryRow.columns) FROM memories WHERE row > ?1 ORDER BY row LIMIT ?2")
@@ -132,7 +138,7 @@ extension StoreReader {
         return found
     }
 
-    /// Links in the order of their keys, after this one.
+    /// Returns links in key order, starting after `key`, or from the beginning if it is nil.
     public func links(after key: LinkKey?, limit: Int) throws(StoreError) -> [LinkKey] {
         let statement = try database.statement(
             """
@@ -152,8 +158,9 @@ extension StoreReader {
         return found
     }
 
-    /// Ids of memories that were deleted after a change, oldest first; one entry may have deleted many.
-    /// - Parameter id: the last one that was given out of those with this number; empty: all of them were.
+    /// Returns the ids of memories that were deleted after a change, oldest first. Ids deleted by one entry share a
+    /// number.
+    /// - Parameter id: the last id already returned for `number`, or empty if all ids with that number were returned.
     public func tombstones(
         after number: Int64, id: String = "", limit: Int
     ) throws(StoreError) -> [(id: String, number: Int64)] {
@@ -178,7 +185,8 @@ extension StoreReader {
     /// Whether the memory is in the archive.
     public func isArchived(_ id: String) throws(StoreError) -> Bool { try database.archiveEnd(id) != nil }
 
-    /// Whether the peers should have it archived too: it is not live, and did not just follow another id of its title.
+    /// Whether peers should archive the memory too: it is archived and not live, and not merely because a peer removed
+    /// another id of its title.
     public func isArchivedForPeers(_ id: String) throws(StoreError) -> Bool {
         guard try memory(id: id) == nil else { return false }
         return try database.archiveEnd(id)?.isMerged == false
@@ -192,7 +200,7 @@ extension StoreReader {
         return try statement.step() ? ArchivedMemory(statement).memory : nil
     }
 
-    /// Whether the link is there, whatever its times.
+    /// Whether the link exists, regardless of its validity interval.
     public func hasLink(_ key: LinkKey) throws(StoreError) -> Bool {
         let statement = try database.statement(
             "SELECT 1 FROM links WHERE source_id = ?1 AND target_id = ?2 AND relation = ?3")
@@ -209,7 +217,7 @@ extension Change {
     init(_ statement: Statement) throws(StoreError) {
         let raw = statement.int64(2)
         guard let kind = ChangeKind(rawValue: UInt8(truncatingIfNeeded: raw)) else {
-            throw StoreError(doing: "read change \(statement.int64(0))", message: "its kind is \(raw)")
+            throw StoreError(doing: "read change \(statement.int64(0))", message: "unknown change kind \(raw)")
         }
         number = statement.int64(0)
         atNanoseconds = statement.int64(1)
@@ -223,7 +231,7 @@ extension Change {
         guard !bytes.isEmpty else { return }
         var reader = ByteReader(bytes)
         do throws(CodecError) { before = try OutcomeCodec.readMemory(from: &reader) } catch {
-            throw StoreError(doing: "read change \(number)", message: "what was before does not decode: \(error)")
+            throw StoreError(doing: "read change \(number)", message: "the previous memory cannot be decoded: \(error)")
         }
     }
 }

@@ -1,7 +1,8 @@
-// Single things as another store is told of them: as they are now, whatever the change was.
+// Looks up the current state of single items to push to peers.
 //
-// A peer is always told the newest state, so these lookups never show an older one.
+// A peer always receives the newest state, whichever change triggered the push, so these lookups never return history.
 
+/// The binding of a namespace to its standard memory and its parent namespace.
 public struct StandardBinding: Hashable, Sendable {
     public var namespace: String
     public var memoryID: String
@@ -9,7 +10,7 @@ public struct StandardBinding: Hashable, Sendable {
     public var updatedAt: String
 }
 
-/// A link with its span of validity.
+/// A link with its creation time and the end of its validity.
 public struct LinkRow: Hashable, Sendable {
     public var key: LinkKey
     public var createdAt: String
@@ -22,7 +23,7 @@ public struct LinkRow: Hashable, Sendable {
 }
 
 extension StoreReader {
-    /// nil: there is no such link.
+    /// Returns the link with this key, or nil if there is none.
     public func link(_ key: LinkKey) throws(StoreError) -> LinkRow? {
         let statement = try database.statement(
             """
@@ -36,6 +37,7 @@ extension StoreReader {
         return LinkRow(key: key, createdAt: statement.text(0), validUntil: statement.optionalText(1))
     }
 
+    /// Returns the queued action with this id, whatever its status.
     public func pendingAction(id: String) throws(StoreError) -> PendingAction? {
         let statement = try database.statement("SELECT \(PendingRow.columns) FROM pending WHERE id = ?1")
         defer { statement.reset() }
@@ -43,16 +45,17 @@ extension StoreReader {
         return try statement.step() ? PendingAction(try PendingRow(statement)) : nil
     }
 
-    /// In the order of namespaces, after this one.
+    /// Returns standard bindings in namespace order, starting after the given namespace.
     public func standardBindings(after namespace: String, limit: Int) throws(StoreError) -> [StandardBinding] {
         try bindings("WHERE namespace > ?1 ORDER BY namespace LIMIT ?2", namespace, limit)
     }
 
-    /// The namespaces whose standard this memory is.
+    /// Returns the bindings of all namespaces that use this memory as their standard.
     public func standardBindings(ofMemory id: String) throws(StoreError) -> [StandardBinding] {
         try bindings("WHERE standard_id = ?1 ORDER BY namespace LIMIT ?2", id, StoreReader.limitMax)
     }
 
+    /// Returns the binding of exactly this namespace, ignoring inherited standards.
     public func standardBinding(of namespace: String) throws(StoreError) -> StandardBinding? {
         try bindings("WHERE namespace = ?1 LIMIT ?2", namespace, 1).first
     }
@@ -75,7 +78,7 @@ extension StoreReader {
         return found
     }
 
-    /// Ids of memories archived after a time, in the order of that time, after the last one that was given out.
+    /// Returns the ids of archived memories ordered by archive time and id, starting after the given time and id.
     public func archivedIDs(
         after time: String, id: String, limit: Int
     ) throws(StoreError) -> [(id: String, archivedAt: String)] {
@@ -93,7 +96,7 @@ extension StoreReader {
         return found
     }
 
-    /// Changes after a number that a peer has not been told.
+    /// Counts the changes after a change number, such as those not yet pushed to a peer.
     public func changeCount(after number: Int64) throws(StoreError) -> Int {
         guard hasChanges else { return 0 }
         let statement = try database.statement("SELECT count(*) FROM changes WHERE number > ?1")

@@ -1,14 +1,14 @@
-// What subscribers are still to be told.
+// Queries for the events that still have to be delivered to webhook subscribers.
 //
-// Whoever delivers relies on these queries, so they must never pass over an event without saying so.
+// Webhook delivery relies on these queries, so they must never skip an event without reporting the gap.
 
-/// Events after a change, and how far the stream was looked through for them.
+/// A page of webhook events, and how far the change stream was scanned for them.
 public struct AnnouncementPage: Hashable, Sendable {
-    /// Without what was before.
+    /// The events. Their `before` field is not loaded.
     public var changes: [Change]
-    /// There is nothing to tell between the last event and this change.
+    /// The last change number that was scanned. There are no further events up to it.
     public var end: Int64
-    /// The newest change that was removed although it came after the one asked for; nil: none was.
+    /// The newest trimmed change, if changes after the requested number were trimmed; otherwise nil.
     public var removedThrough: Int64?
 
     public init(changes: [Change], end: Int64, removedThrough: Int64?) {
@@ -19,15 +19,19 @@ public struct AnnouncementPage: Hashable, Sendable {
 }
 
 extension StoreReader {
+    /// Returns the changes after a change number that are delivered to webhooks, oldest first.
     /// - Parameters:
-    ///   - number: the last change that was looked at; 0: none.
-    ///   - limit: events at most.
+    ///   - number: the last change that was scanned, or 0 for none.
+    ///   - limit: the maximum number of events.
     public func announcements(after number: Int64, limit: Int) throws(StoreError) -> AnnouncementPage {
         guard hasChanges else { return AnnouncementPage(changes: [], end: number, removedThrough: nil) }
         let removed = try database.integer("SELECT coalesce((SELECT number FROM changes_removed), 0)")
         let newest = try database.integer("SELECT coalesce((SELECT max(number) FROM changes), 0)")
         let statement = try database.statement(
-            "SELECT number, at, agent_id, id, other FROM changes WHERE number > ?1 AND detail = ?2 ORDER BY number LIMIT ?3"
+            """
+            SELECT number, at, agent_id, id, other FROM changes \
+            WHERE number > ?1 AND detail = ?2 ORDER BY number LIMIT ?3
+            """
         )
         defer { statement.reset() }
         try statement.bind(1, number)
@@ -41,7 +45,8 @@ extension StoreReader {
             removedThrough: removed > number ? removed : nil)
     }
 
-    /// How far each subscription has been told, by its id; one without an entry has been told nothing yet.
+    /// Returns the last delivered change number by subscription id. A subscription without an entry has received
+    /// nothing yet.
     public func cursors() throws(StoreError) -> [String: Int64] {
         guard hasChanges else { return [:] }
         let statement = try database.statement("SELECT subscription_id, told FROM cursors")
@@ -51,12 +56,13 @@ extension StoreReader {
         return found
     }
 
-    /// What subscribers refused and are to be told once more, by the subscription's id, oldest first.
+    /// Returns the dead-lettered events that are scheduled for a retry, by subscription id, oldest first.
     public func announcementsAgain(limit: Int) throws(StoreError) -> [String: [Change]] {
         guard hasChanges else { return [:] }
         let statement = try database.statement(
             """
-            SELECT c.number, c.at, c.agent_id, c.id, c.other, p.address FROM parked p JOIN changes c ON c.number = p.change
+            SELECT c.number, c.at, c.agent_id, c.id, c.other, p.address FROM parked p \
+            JOIN changes c ON c.number = p.change
             WHERE p.again = 1 ORDER BY p.address, c.number LIMIT ?1
             """)
         defer { statement.reset() }
@@ -68,7 +74,7 @@ extension StoreReader {
 }
 
 extension Change {
-    /// Reads number, time, agent, id and namespace of a memory that was stored.
+    /// Reads a `stored` change from the columns number, time, agent, id and namespace.
     fileprivate init(announced statement: Statement) {
         self.init(
             number: statement.int64(0), kind: .stored, id: statement.text(3), other: statement.optionalText(4),

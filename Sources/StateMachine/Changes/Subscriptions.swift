@@ -1,8 +1,8 @@
-// Webhook subscriptions, and how far each has been told. From feature level 3 on what they are told of stands in the
-// stream of changes; before that each had its own rows in an outbox, which later levels only empty.
+// Webhook subscriptions and their delivery progress, in the tables `subscriptions`, `cursors` and `deliveries`.
 //
-// The tables are `subscriptions`, `cursors` and `deliveries`, and the outbox is bounded. Whether a delivery arrived is
-// only recorded here; whoever delivers decides it.
+// From feature level 3 on, events come from the change stream. Before that, each subscription had its own rows in a
+// bounded outbox, which later levels only drain. The state machine only records delivery results; the webhook sender
+// determines them.
 
 /// A row of `subscriptions`.
 public struct Subscription: Hashable, Sendable {
@@ -10,7 +10,7 @@ public struct Subscription: Hashable, Sendable {
     public var id: String
     public var url: String
     public var events: String
-    /// SHA-256 of the secret; empty: none.
+    /// The SHA-256 of the secret, or empty if there is no secret.
     public var secretHash: [UInt8]
     public var namespaceFilter: String?
     public var agentFilter: String?
@@ -20,10 +20,10 @@ public struct Subscription: Hashable, Sendable {
     public var dispatchCount: Int64
     public var failureCount: Int64
 
-    /// The only event there is.
+    /// The name of the only event type.
     public static let storeEvent = "memory_store"
 
-    /// The beginning of addresses that stand for a namespace, to which nothing is sent.
+    /// The URL prefix of subscriptions that only name a namespace and have no endpoint. Nothing is delivered to them.
     public static let unaddressed = "http://localhost/_ns/"
 
     static let columns = Table.subscriptions.columns.joined(separator: ", ")
@@ -66,8 +66,9 @@ public struct Subscription: Hashable, Sendable {
         ]
     }
 
-    /// Exact names in the list, or everything; filters match exactly.
-    /// - Parameter trims: false only for the outbox of feature level 2, whose entries have to replay as they were.
+    /// Whether an event matches this subscription: its name or `*` is in the event list, and the filters match exactly.
+    /// - Parameter trims: whether whitespace in the event list is ignored. It is false only for the outbox of feature
+    ///   level 2, whose entries must replay unchanged.
     public func wants(_ event: String, namespace: String, agent: String?, trims: Bool = true) -> Bool {
         if url.utf8.starts(with: Subscription.unaddressed.utf8) { return false }
         let names = events.utf8.split { $0 == UInt8(ascii: ",") || (trims && $0 <= UInt8(ascii: " ")) }
@@ -80,7 +81,7 @@ public struct Subscription: Hashable, Sendable {
     }
 }
 
-/// A row of `deliveries`: something a subscriber has not been told yet.
+/// A row of the `deliveries` outbox: an event that has not been delivered to a subscriber yet.
 public struct Delivery: Hashable, Sendable {
     public var number: Int64
     public var subscriptionID: String
@@ -125,10 +126,10 @@ extension ApplyContext {
         try row("SELECT told FROM cursors WHERE subscription_id = ?1", [.text(id)]) { $0.int64(0) }
     }
 
-    // MARK: what is told
+    // MARK: Events
 
-    /// A store that subscribers hear of.
-    /// - Parameter caller: who asked for it, also when another approved it.
+    /// Stores a memory and creates a webhook event for it.
+    /// - Parameter caller: the agent that requested the store, even if another agent approved it.
     func announce(_ command: StoreCommand, caller: String) throws(StoreError) -> Outcome {
         guard changeCounters != nil else {
             let outcome = try store(command)
@@ -149,26 +150,27 @@ extension ApplyContext {
         return try store(command)
     }
 
-    /// - Returns: one, or how many changes are to be told once more, if that was asked for.
-    func noteSubscriber(_ note: SubscriberNote, at: String) throws(StoreError) -> Int {
-        guard var subscription = try subscription(id: note.id) else { return 0 }
-        if let told = note.told {
-            // A leader that was replaced meanwhile may report late: what was told stays so.
-            if let known = try cursor(of: note.id) {
-                try update(.cursors, [.text(note.id), .integer(max(told, known))])
+    /// - Returns: the number of retries scheduled if the update requests any, otherwise 1. It is 0 for an unknown
+    ///   subscription.
+    func noteSubscriber(_ progress: SubscriberNote, at: String) throws(StoreError) -> Int {
+        guard var subscription = try subscription(id: progress.id) else { return 0 }
+        if let position = progress.told {
+            // A deposed leader may report late, so the cursor never moves back.
+            if let known = try cursor(of: progress.id) {
+                try update(.cursors, [.text(progress.id), .integer(max(position, known))])
             } else {
-                try insert(.cursors, [.text(note.id), .integer(told)])
+                try insert(.cursors, [.text(progress.id), .integer(position)])
             }
         }
-        var dispatched = note.deliveredCount
-        for change in note.taken {
-            guard try isParked(change, of: note.id) else { continue }
-            try remove(.parked, key: [.text(note.id), .integer(change)])
+        var dispatched = progress.deliveredCount
+        for change in progress.taken {
+            guard try isParked(change, of: progress.id) else { continue }
+            try remove(.parked, key: [.text(progress.id), .integer(change)])
             dispatched &+= 1
         }
-        for item in note.parked {
+        for item in progress.parked {
             let countMax = ChangeLimits.parkedOfSubscriberMax
-            _ = try park(item, of: note.id, at: at, countMax: countMax)
+            _ = try park(item, of: progress.id, at: at, countMax: countMax)
             dispatched &+= 1
             subscription.failureCount &+= 1
         }
@@ -177,34 +179,35 @@ extension ApplyContext {
             subscription.lastDispatchedAt = at
             try update(.subscriptions, subscription.values)
         }
-        guard !note.again.isEmpty else { return 1 }
+        guard !progress.again.isEmpty else { return 1 }
         var count = 0
-        for change in note.again where try tellAgain(change, to: note.id) { count += 1 }
+        for change in progress.again where try tellAgain(change, to: progress.id) { count += 1 }
         return count
     }
 
-    /// - Returns: false when it was not refused, or is no longer in the stream.
+    /// - Returns: false if the change is not dead-lettered, or is no longer in the stream.
     private func tellAgain(_ change: Int64, to id: String) throws(StoreError) -> Bool {
-        let parked = try row(
+        let columns = try row(
             """
             SELECT kind, id, reason, at FROM parked WHERE address = ?1 AND change = ?2
             AND EXISTS (SELECT 1 FROM changes WHERE number = ?2)
             """, [.text(id), .integer(change)]
         ) { statement -> [Value] in (0..<4).map { .text(statement.text($0)) } }
-        guard let parked else { return false }
-        try update(.parked, [.text(id), .integer(change)] + parked + [.integer(1)])
+        guard let columns else { return false }
+        try update(.parked, [.text(id), .integer(change)] + columns + [.integer(1)])
         return true
     }
 
-    // MARK: the outbox of feature level 2
+    // MARK: The outbox of feature level 2
 
-    /// One delivery for each subscription that wants the event. Beyond the outbox's bound it is counted as failed.
+    /// Adds a delivery for each subscription that matches the event. If the outbox is full, the delivery counts as
+    /// failed.
     private func notify(
         of event: String, memoryID: String, namespace: String, agent: String?, at: String
     ) throws(StoreError) {
         guard subscriptionsCount > 0 else { return }
         let all = try rows("SELECT \(Subscription.columns) FROM subscriptions ORDER BY number", []) { Subscription($0) }
-        var place: Int64 = 0
+        var sequence: Int64 = 0
         for var subscription in all where subscription.wants(event, namespace: namespace, agent: agent, trims: false) {
             guard deliveriesCount < ApplyLimits.deliveriesMax else {
                 subscription.failureCount += 1
@@ -214,11 +217,11 @@ extension ApplyContext {
             try insert(
                 .deliveries,
                 [
-                    .integer(Int64(bitPattern: index) << 12 | place), .text(subscription.id), .text(event),
+                    .integer(Int64(bitPattern: index) << 12 | sequence), .text(subscription.id), .text(event),
                     .text(memoryID), .text(namespace), .optional(agent), .text(at),
                 ])
             deliveriesCount += 1
-            place += 1
+            sequence += 1
         }
     }
 

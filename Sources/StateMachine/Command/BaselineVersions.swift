@@ -1,11 +1,13 @@
-/// The first release wrote commands in versions 1 to 3. Its logs hold them, and a command that one of them can say is
-/// still written in it, so that nodes of that release can follow during an upgrade.
+/// Command encoding versions 1 to 3, which release 0.1.0 (feature level 2) wrote.
+///
+/// Existing logs contain them. A command that fits one of them is still encoded in it, so that nodes of that release
+/// can follow during a rolling upgrade.
 enum BaselineVersions {
-    /// This version says the commands that every log may begin with.
+    /// Encodes the commands of feature level 0, which every log accepts from its start.
     static let first: UInt8 = 1
-    /// This version says the commands of feature level 2.
+    /// Encodes the commands of feature level 2.
     private static let second: UInt8 = 2
-    /// This version says any command of the other two, with vectors in front of it.
+    /// Encodes any command of versions 1 and 2, preceded by vectors.
     static let withVectors: UInt8 = 3
 
     static func least(level: UInt16, hasVectors: Bool) -> UInt8 {

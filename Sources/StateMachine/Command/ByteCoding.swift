@@ -1,10 +1,10 @@
-// Bytes of commands, outcomes and digests: little-endian integers, LEB128 lengths, length-prefixed UTF-8.
+// The binary encoding of commands, outcomes and digests: little-endian integers, LEB128 lengths, length-prefixed UTF-8.
 //
-// The bytes may be hostile, so reading them must neither crash nor allocate more than they hold.
+// The input is untrusted, so decoding must never crash or allocate more memory than the input's size justifies.
 
 import JSON
 
-/// Bytes that are not a valid encoding.
+/// An error for bytes that are not a valid encoding.
 public struct CodecError: Error, Hashable, Sendable, CustomStringConvertible {
     public var message: String
     /// Byte offset at which the problem was seen.
@@ -38,7 +38,7 @@ struct ByteWriter {
         bytes.append(UInt8(truncatingIfNeeded: rest))
     }
 
-    /// Zigzag, so that small negative numbers stay short.
+    /// Writes a zigzag varint, so that small negative numbers stay short.
     mutating func signed(_ value: Int64) {
         varint(UInt64(bitPattern: (value << 1) ^ (value >> 63)))
     }
@@ -95,7 +95,7 @@ struct ByteReader {
         return value
     }
 
-    /// Only the shortest form is valid, so that equal values have equal bytes.
+    /// Reads a varint. Only the shortest form is valid, so that equal values have equal bytes.
     mutating func varint(_ what: String) throws(CodecError) -> UInt64 {
         var value: UInt64 = 0
         var shift: UInt64 = 0
@@ -122,7 +122,7 @@ struct ByteReader {
         return value
     }
 
-    /// A finite number: SQLite would store NaN as null.
+    /// Reads a double and rejects NaN and infinities. SQLite would store NaN as NULL.
     mutating func finite(_ what: String) throws(CodecError) -> Double {
         let value = Double(bitPattern: try fixed64(what))
         guard value.isFinite else { throw failure("\(what): not a finite number") }
@@ -137,7 +137,7 @@ struct ByteReader {
         }
     }
 
-    /// A length that the remaining bytes can hold and the limit allows; checked before anything is allocated.
+    /// Reads a length and checks it against `max` and the remaining input before anything is allocated.
     mutating func length(_ what: String, max: Int) throws(CodecError) -> Int {
         let value = try varint(what)
         guard value <= UInt64(max) else { throw failure("\(what): \(value) exceeds the limit of \(max)") }
@@ -166,7 +166,7 @@ struct ByteReader {
         try bool(what) ? try read(&self) : nil
     }
 
-    /// Each element takes at least one byte, so `length` bounds the count by what is there.
+    /// Reads a list of strings. Each takes at least one byte, so `length` bounds the count by the remaining input.
     mutating func texts(_ what: String, countMax: Int, bytesMax: Int) throws(CodecError) -> [String] {
         let count = try length(what, max: countMax)
         var values: [String] = []

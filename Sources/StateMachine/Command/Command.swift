@@ -1,8 +1,8 @@
-/// A command is one change of the replicated store. The proposer decides times, ids and identities and puts them in,
-/// because apply may use neither clock nor chance.
+/// One change to the replicated store. The proposer fills in times, ids and identities, because apply must be
+/// deterministic and cannot use a clock or random numbers.
 ///
-/// This file only lists the commands. Each is defined by its own file in `Apply/Commands`. The meaning of a case never
-/// changes, because logs are replayed; a new meaning is a new command.
+/// This file only lists the commands; each is defined in its own file in `Apply/Commands`. Logs are replayed, so the
+/// meaning of a case never changes. New behavior needs a new command.
 public enum Command: Hashable, Sendable {
     case store(StoreCommand)
     case storeBatch([StoreCommand])
@@ -91,7 +91,8 @@ public enum Command: Hashable, Sendable {
         }
     }
 
-    /// Swift cannot enumerate cases with values, so a test holds this list against the files of the commands.
+    /// The decoders of all commands. Swift cannot enumerate cases with associated values, so a test compares this list
+    /// with the files in `Apply/Commands`.
     static let decoders: [CommandDecoder] = [
         CommandDecoder(Command.store),
         CommandDecoder { (body: StoreBatchCommand) in .storeBatch(body.stores) },

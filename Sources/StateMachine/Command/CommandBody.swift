@@ -1,12 +1,12 @@
-/// A body is a command, or a part of one, that writes and reads its own bytes.
+/// A command, or a part of one, that can encode and decode itself.
 protocol CommandBody: Hashable, Sendable {
     func write(to writer: inout ByteWriter)
-    /// - Throws: naming the field, for any bytes that `write` does not make.
+    /// - Throws: an error that names the field, for any bytes that `write` cannot produce.
     init(from reader: inout ByteReader) throws(CodecError)
 }
 
 extension ByteReader {
-    /// Any text of a command: ids, names, times, content.
+    /// Reads a string field of a command (an id, name, time or content), limited to `CommandLimits.textBytesMax`.
     mutating func text(_ what: String) throws(CodecError) -> String {
         try text(what, max: CommandLimits.textBytesMax)
     }
@@ -37,7 +37,7 @@ extension ByteReader {
         try bool(what) ? try tier(what) : nil
     }
 
-    /// Several bodies in a row; each takes at least one byte.
+    /// Reads a length-prefixed list of bodies. Each takes at least one byte.
     mutating func bodies<Body: CommandBody>(
         _ what: String, countMax: Int, as type: Body.Type
     ) throws(CodecError) -> [Body] {

@@ -1,44 +1,47 @@
-// The bytes of a command in the log: version, time, idempotency, kind, body.
+// The encoding of a command in the log: version, time, idempotency, command number, body.
 //
-// Old entries must stay readable, so never change the bytes of a version that has been in a log; add a version.
+// Old entries must stay readable. Never change the encoding of a version that has been written to a log; add a version.
 
-/// Upper limits of what a decoder accepts. They are wider than what the API admits (which validates with messages for
-/// people); their purpose is that no bytes can make a node allocate or loop without bound.
+/// The upper limits that the command decoder accepts. They prevent any input from making a node allocate or loop
+/// without bound. The API enforces tighter limits and reports them to users.
 public enum CommandLimits {
-    /// Title, namespace, content, metadata, timestamps: UTF-8 bytes of one text.
+    /// The maximum UTF-8 size of one string, such as a title, namespace, content, metadata or timestamp.
     public static let textBytesMax = 1 << 20
     public static let tagsMax = 1_000
     public static let batchMax = 1_000
     public static let touchMax = 10_000
     public static let idempotencyKeyBytesMax = 128
     public static let requestDigestBytes = 32
-    /// Ids of one archive or consolidation, links of one import.
+    /// The maximum number of ids in one archive or consolidate command, and of links in one import.
     public static let idsMax = 10_000
     public static let aliasesMax = 1_000
     public static let collectMax = 1_000
     public static let settleMax = 1_000
-    /// Memories of one push: a page that does not end among equal times may be longer than was asked.
+    /// The maximum number of memories in one push. A page never splits rows with equal timestamps, so it can be longer
+    /// than requested.
     public static let pushMax = 10_000
     public static let votersMax = 64
     public static let registerKeyBytesMax = 512
-    /// Vectors of one command, and the bytes of one.
+    /// The maximum number of vectors in one command, and the maximum size of one vector.
     public static let vectorsMax = 1_000
     public static let vectorBytesMax = 16_384
     public static let modelBytesMax = 128
     public static let registerValueBytesMax = 65_536
 }
 
+/// Encodes and decodes the `CommandEnvelope` of a log entry.
 public enum CommandCodec {
-    /// A command begins with its version. This one can say every command, with or without vectors and the name of who
-    /// asks; the shorter forms are in `BaselineVersions`.
+    /// The first version that can encode every command, with optional vectors and caller name. A command's first byte
+    /// is its version; versions 1 to 3 are in `BaselineVersions`.
     static let withCaller: UInt8 = 4
-    /// This version has terms behind the name.
+    /// The version that adds `CommandOptions` after the caller name.
     static let withTerms: UInt8 = 5
-    /// This version has a credential behind the name, and may have terms behind that.
+    /// The latest version, which adds a credential after the caller name, optionally followed by `CommandOptions`.
     public static let version: UInt8 = 6
 
-    /// - Note: encoding checks nothing. A proposer calls `check` first: a committed command that cannot be decoded
-    ///   stops every node.
+    /// Encodes an envelope in the lowest version that can represent it.
+    /// - Note: Encoding does not validate. A proposer must call `check` first, because a committed command that cannot
+    ///   be decoded stops every node.
     public static func encode(_ envelope: CommandEnvelope) -> [UInt8] {
         var writer = ByteWriter(capacity: 512)
         let found = version(of: envelope)
@@ -63,7 +66,8 @@ public enum CommandCodec {
         return writer.bytes
     }
 
-    /// The least that can say it, so that what an earlier build proposed keeps its bytes.
+    /// Returns the lowest version that can encode the envelope, so that commands that an earlier build could propose
+    /// keep their encoding.
     private static func version(of envelope: CommandEnvelope) -> UInt8 {
         if envelope.credential != nil { return version }
         let level = envelope.featureLevel
@@ -76,6 +80,7 @@ public enum CommandCodec {
         _ = try decode(encode(envelope))
     }
 
+    /// Decodes a log entry's command. Only the canonical encoding, as `encode` produces it, is accepted.
     public static func decode(_ bytes: [UInt8]) throws(CodecError) -> CommandEnvelope {
         var reader = ByteReader(bytes)
         let found = try reader.byte("command version")
@@ -104,8 +109,8 @@ public enum CommandCodec {
             vectors = try TextVectors(from: &reader)
         }
         let credential = found == version ? try Credential(from: &reader) : nil
-        let hasTerms = found == version ? try reader.bool("terms") : found == withTerms
-        let terms = hasTerms ? try CommandTerms(from: &reader) : nil
+        let hasOptions = found == version ? try reader.bool("terms") : found == withTerms
+        let options = hasOptions ? try CommandTerms(from: &reader) : nil
         let kindOffset = reader.offset
         let kindByte = try reader.byte("command type")
         guard let decoder = CommandDecoder.byNumber[Int(kindByte)],
@@ -115,15 +120,15 @@ public enum CommandCodec {
                 message: "command type \(kindByte) of version \(found) is unknown to this build", offset: kindOffset)
         }
         let command = try decoder.read(&reader)
-        if case .forget(let forget) = command, !forget.hasCondition, terms?.tags.isEmpty ?? true {
+        if case .forget(let forget) = command, !forget.hasCondition, options?.tags.isEmpty ?? true {
             throw reader.failure("forget: no condition")
         }
         try reader.finish()
         var envelope = CommandEnvelope(
             timeNanoseconds: time, idempotency: idempotency, command: command, vectors: vectors, caller: caller)
-        envelope.terms = terms
+        envelope.terms = options
         envelope.credential = credential
-        // One command has one form: equal commands are equal bytes.
+        // Each command has one canonical encoding, so that equal commands have equal bytes.
         guard version(of: envelope) == found else {
             throw CodecError(message: "command version \(found) is not the least that can say this", offset: 0)
         }

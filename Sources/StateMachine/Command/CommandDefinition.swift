@@ -1,17 +1,19 @@
-/// A definition says all there is to say about one command: its number, its level, its bytes and its effect.
+/// Defines one command: its number, feature level, encoding and effect.
 ///
-/// None of the four may change once the command has been in a log, because every replay has to reach the same digest.
+/// None of these may change once the command has been written to a log, because every replay must reach the same
+/// digest.
 protocol CommandDefinition: CommandBody {
-    /// This byte names the command in the log. No number is ever reused.
+    /// The byte that identifies the command in the log. Numbers are never reused.
     static var number: UInt8 { get }
-    /// The command may be proposed once the cluster has reached this level.
+    /// The feature level that the cluster must reach before the command may be proposed.
     static var featureLevel: UInt16 { get }
 
-    /// Replaces the namespaces that the command names by the spelling that the store has for them already.
+    /// Replaces each namespace in the command with the Unicode spelling that the store already uses for it.
     mutating func spellNamespaces(in context: ApplyContext) throws(StoreError)
 
-    /// Checks every reason to refuse before it changes a row, because nothing is rolled back for one command.
-    /// - Throws: only when the store has failed, which stops the node. A refusal is an outcome.
+    /// Executes the command. It must check every reason to refuse before changing a row, because a single command is
+    /// never rolled back.
+    /// - Throws: only on a storage failure, which stops the node. A refusal is returned as an outcome.
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome
 }
 
@@ -19,14 +21,15 @@ extension CommandDefinition {
     mutating func spellNamespaces(in context: ApplyContext) throws(StoreError) {}
 }
 
-/// A visitor works on the definition inside a `Command`. An existential would cost an allocation for every look at it.
+/// Gives generic access to the definition inside a `Command`. Using an existential instead would allocate on every
+/// access.
 protocol CommandVisitor {
     associatedtype Answer
     associatedtype Failure: Error = Never
     mutating func visit<Definition: CommandDefinition>(_ command: Definition) throws(Failure) -> Answer
 }
 
-/// A decoder leads from the number of a command to its case.
+/// Decodes the command with a given number and wraps it in its `Command` case.
 struct CommandDecoder: Sendable {
     let number: UInt8
     let featureLevel: UInt16
@@ -44,7 +47,7 @@ struct CommandDecoder: Sendable {
 }
 
 extension Command {
-    /// The command may be proposed once the cluster has reached this level.
+    /// The feature level that the cluster must reach before the command may be proposed.
     public var featureLevel: UInt16 {
         var finder = LevelFinder()
         return accept(&finder)

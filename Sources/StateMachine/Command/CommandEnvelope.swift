@@ -1,17 +1,20 @@
-/// An envelope holds a command and what every command carries.
+/// A command together with the fields that are common to all commands.
 public struct CommandEnvelope: Hashable, Sendable {
     /// Proposer's wall clock, nanoseconds since 1970 UTC. The state machine keeps its own time monotonic in log order.
     public var timeNanoseconds: Int64
-    /// At most once per key: a second command with the same key changes nothing and returns the first outcome.
+    /// Makes the command apply at most once: a second command with the same key changes nothing and returns the first
+    /// outcome.
     public var idempotency: Idempotency?
     public var command: Command
-    /// These belong to the texts that the command may write, as far as they were computed before it was proposed.
+    /// Embeddings, computed before the proposal, for texts that the command may write.
     public var vectors: TextVectors?
-    /// Who asks, for policies and the stream of changes; only a key attests it. nil: what the command itself says.
+    /// The calling agent, for policies and the change stream. It is authenticated only if an access key was used. If
+    /// nil, the agent named in the command applies.
     public var caller: String?
-    /// nil: there are none, or the proposer had not reached feature level 4.
+    /// The request's options, or nil if it has none or the proposer had not reached feature level 4.
     public var terms: CommandTerms?
-    /// nil: a node asks by itself, or the proposer knew of no key.
+    /// How the caller authenticated, or nil if a node proposed the command itself or the proposer knew of no access
+    /// keys.
     public var credential: Credential?
     public init(
         timeNanoseconds: Int64, idempotency: Idempotency? = nil, command: Command, vectors: TextVectors? = nil,
@@ -24,7 +27,7 @@ public struct CommandEnvelope: Hashable, Sendable {
         self.caller = caller
     }
 
-    /// The level of the cluster from which on it may be proposed.
+    /// The feature level that the cluster must reach before this envelope may be proposed.
     public var featureLevel: UInt16 {
         if credential != nil { return max(command.featureLevel, FeatureLevel.keys) }
         if terms != nil { return max(command.featureLevel, FeatureLevel.rules) }
@@ -33,10 +36,11 @@ public struct CommandEnvelope: Hashable, Sendable {
     }
 }
 
+/// A client's idempotency key and the digest of the request that it was sent with.
 public struct Idempotency: Hashable, Sendable {
     /// 1…128 bytes of visible ASCII.
     public var key: String
-    /// SHA-256 of what the client asked for; the same key with another request is refused.
+    /// The SHA-256 of the client's request. Reusing the key with a different request is refused.
     public var requestDigest: [UInt8]
     public init(key: String, requestDigest: [UInt8]) {
         self.key = key

@@ -1,27 +1,30 @@
-/// What a request says beyond its command, from feature level 4 on. The bytes of the commands themselves are fixed.
+/// Request options that accompany a command, from feature level 4 on. They are separate because the encodings of
+/// existing commands cannot change.
 public struct CommandTerms: CommandBody {
-    /// The namespace position of who asks. What is not visible from there cannot be reached.
+    /// The namespace that the caller views the store from (`as_agent`). The command cannot affect memories that are not
+    /// visible from it.
     public var position: String?
-    /// The ids of those stores whose end somebody chose, so that it is not just the usual one of their tier.
+    /// The ids of the store commands whose expiry the client set explicitly, instead of using the tier's default TTL.
     public var setLives: [String] = []
-    /// The usual end of the tier to which an update raises a memory.
+    /// The default expiry of the tier that an update raises a memory to.
     public var tierEnd: String?
-    /// A store over an existing title replaces priority and confidence, and keeps the source.
+    /// Whether a store over an existing title replaces priority and confidence, and keeps the existing source.
     public var replacesRank = false
-    /// A forget, archive or purge answers as it would, and changes nothing.
+    /// Whether a forget, archive or purge only reports its result without changing anything.
     public var isDryRun = false
-    /// Bounds a removal. A dry run has none.
+    /// Limits how much one removal command removes. It is nil for a dry run.
     public var step: RemovalStep?
-    /// A forget takes only memories with all of these tags.
+    /// Restricts a forget to memories that have all of these tags.
     public var tags: [String] = []
-    /// A purge takes only this namespace.
+    /// Restricts a purge to this namespace.
     public var namespace: String?
-    /// An unlink takes only this relation.
+    /// Restricts an unlink to this relation.
     public var relation: String?
 
     public init() {}
 
-    /// Without these terms the command would take more than was asked for, so it has to wait for the level.
+    /// Whether dropping these options would make the command affect more than was requested. If so, it cannot be
+    /// proposed below feature level 4.
     public var areBinding: Bool {
         position != nil || isDryRun || step?.place != nil || !tags.isEmpty || namespace != nil
     }
@@ -33,7 +36,7 @@ public struct CommandTerms: CommandBody {
         writer.texts(setLives)
         writer.optionalText(tierEnd)
         writer.byte(replacesRank ? 1 : 0)
-        // One byte says how it is carried out: at once, not at all, or in steps.
+        // One byte encodes the mode: 0 for all at once, 1 for a dry run, 2 for stepwise.
         writer.byte(isDryRun ? 1 : step == nil ? 0 : 2)
         if !isDryRun { step?.write(to: &writer) }
         writer.texts(tags)

@@ -1,20 +1,24 @@
-/// A feature level says what a build or a cluster can do. It only ever grows.
+/// The feature levels, which say which commands and apply rules a build or a cluster supports. A cluster's level never
+/// decreases.
 public enum FeatureLevel {
-    /// Every log begins at this level, with memories and registers.
+    /// Level 0, at which every log begins: memories and registers.
     static let founding: UInt16 = 0
-    /// This is the level of the first release: links, archive, governance, subscriptions and vectors.
+    /// Level 2, that of the first release: links, archive, governance, subscriptions and vectors.
     public static let baseline: UInt16 = 2
-    /// This level adds the stream of changes, peers, callers, an agreed time, and the promises that apply keeps.
+    /// Level 3 adds the change stream, peers, caller names, the agreed time, and the guarantees of
+    /// `Meta.hasLevel3Rules`.
     public static let changes: UInt16 = 3
-    /// This level adds the terms of a request, policy and visibility at every door, set lives, and the past of links.
+    /// Level 4 adds `CommandOptions`, policy and visibility checks for every command, explicit expiries, and link
+    /// history.
     public static let rules: UInt16 = 4
-    /// This level adds keys with their rights, the credential of a command, and signatures.
+    /// Level 5 adds access keys with their permissions, command credentials, and signatures.
     public static let keys: UInt16 = 5
-    /// This level adds the cluster's embedding model, the passages of long memories, and vectors of 16-bit floats.
+    /// Level 6 adds the cluster-wide embedding model, passages of long memories, and vectors of 16-bit floats.
     public static let models: UInt16 = 6
-    // Level 7 adds the log's dictionary, and nothing to the store.
-    /// This level adds the apply rules that keep peers, clocks and other teams from destroying or exposing data.
+    // Level 7 adds the log's compression dictionary and does not change the store.
+    /// Level 8 adds reversible peer merges and corrected rules for the agreed time and access keys. They prevent peers,
+    /// wrong clocks and other teams from destroying or exposing data.
     public static let integrity: UInt16 = 8
-    /// This build follows every level up to this one.
+    /// The highest level that this build supports.
     public static let max = integrity
 }

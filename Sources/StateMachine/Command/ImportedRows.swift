@@ -1,7 +1,8 @@
-// Imports and pushes carry whole rows from elsewhere in these shapes. Bytes that have been in a log never change.
+// The rows that import and push commands carry. Their encodings have been written to logs and must never change.
 
+/// A memory from an import or a push.
 public struct ImportedMemory: CommandBody {
-    /// `version` is not looked at: it is given by the log.
+    /// The memory. Its `version` is ignored, because the log index determines the version.
     public var memory: Memory
     public init(_ memory: Memory) { self.memory = memory }
 
@@ -9,9 +10,10 @@ public struct ImportedMemory: CommandBody {
     init(from reader: inout ByteReader) throws(CodecError) { memory = try OutcomeCodec.readMemory(from: &reader) }
 }
 
+/// A link from an import, with its validity interval.
 public struct ImportedLink: CommandBody {
     public var key: LinkKey
-    /// nil: the command's time, as the JSON form of v0.6.3 loses it.
+    /// If nil, the command's time is used. The JSON export of v0.6.3 omits this field.
     public var createdAt: String?
     public var validFrom: String?
     public var validUntil: String?
@@ -43,7 +45,7 @@ public struct ImportedLink: CommandBody {
     }
 }
 
-/// Another name of an entity.
+/// An alias of an entity, from an import or a push.
 public struct ImportedAlias: CommandBody {
     public var entityID: String
     public var alias: String
@@ -66,7 +68,7 @@ public struct ImportedAlias: CommandBody {
     }
 }
 
-/// A row of an archive.
+/// An archived memory from an import.
 public struct ImportedArchive: CommandBody {
     public var memory: Memory
     public var archivedAt: String

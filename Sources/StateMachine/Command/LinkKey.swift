@@ -1,4 +1,4 @@
-/// A link is named by its two ends and its relation.
+/// The primary key of a link: its source, target and relation.
 public struct LinkKey: CommandBody {
     public var sourceID: String
     public var targetID: String

@@ -1,21 +1,25 @@
-/// What an export holds beside the rows of `ImportCommand`, in the shapes in which `MoveInCommand` carries it.
+/// The rows of an export that `ImportCommand` has no fields for. `FullImportCommand` carries them.
 public struct MovedRows: CommandBody {
-    /// Ids of memories, and the ends that somebody set for them.
+    /// Pairs of a memory id and its explicit expiry.
     public var setLives: [Pair] = []
-    /// Namespaces, and who set their policies.
+    /// Pairs of a namespace and the agent that set its policy.
     public var stewards: [Pair] = []
     public var archivedLinks: [ImportedLink] = []
     public var linkHistory: [ImportedLink] = []
-    /// The newest comes first, here and among the subscriptions.
+    /// Pending actions and subscriptions are both ordered newest first.
     public var requests: [Request] = []
     public var subscriptions: [SubscribeCommand] = []
 
     public init() {}
 
+    /// A key and a value, both strings.
     public struct Pair: CommandBody {
         var key: String
         var value: String
-        public init(_ key: String, _ value: String) { (self.key, self.value) = (key, value) }
+        public init(_ key: String, _ value: String) {
+            self.key = key
+            self.value = value
+        }
 
         func write(to writer: inout ByteWriter) {
             writer.text(key)
@@ -27,11 +31,12 @@ public struct MovedRows: CommandBody {
         }
     }
 
+    /// An exported pending action with the options of its request.
     public struct Request: CommandBody {
         public var pending: PushedPending
         public var terms = CommandTerms()
-        /// Whether the version that a deletion named was still the memory's; nil when it named none. Versions are
-        /// indexes of one log, and mean nothing in another.
+        /// Whether a deletion's expected version still matched the memory at export, or nil if it had none. The version
+        /// itself is a log index and has no meaning in another cluster.
         public var isVersionCurrent: Bool?
         public init(_ pending: PushedPending) { self.pending = pending }
 

@@ -1,6 +1,9 @@
-/// What a command did, as every node computes it and as the idempotency table keeps it.
+/// The result of applying a command. Every node computes the same outcome, and the idempotency table stores it.
 ///
-/// Outcomes are results of applied commands; a refusal here ("version differs") is a successful replication.
+/// A refusal such as a version conflict is also an outcome: the command was replicated and applied successfully.
+///
+/// Strings in an outcome are a stored format, because the digest covers stored outcomes. So are the names and labels of
+/// these cases, because `Refusal.notExecuted` stores an interpolated outcome as its detail.
 public enum Outcome: Hashable, Sendable {
     /// The surviving row's id and version; `created` is false when it merged into an existing row.
     case stored(id: String, version: UInt64, created: Bool)
@@ -13,13 +16,13 @@ public enum Outcome: Hashable, Sendable {
     case registerSet(version: UInt64)
     /// No row with this id.
     case notFound
-    /// `expectedVersion` did not match; the row as it is.
+    /// `expectedVersion` did not match. Carries the current row.
     case versionConflict(current: Memory)
-    /// The register's version did not match; its version and value as they are (version 0: absent).
+    /// The register's version did not match. Carries its current version and value; version 0 means that it is absent.
     case registerConflict(version: UInt64, value: [UInt8])
     /// Another row owns (title, namespace).
     case titleTaken(title: String, namespace: String, ownerID: String)
-    /// A fresh id that already belongs to another row (never happens with random ids; checked all the same).
+    /// The generated id already belongs to another row. This should never happen with random ids, but is checked.
     case idTaken(id: String)
     /// The idempotency key was used before for a different request.
     case idempotencyMismatch
@@ -28,27 +31,28 @@ public enum Outcome: Hashable, Sendable {
 
     // From feature level 2 on.
 
-    /// The policy of the namespace says no, and why.
+    /// A namespace policy, the visibility rule or the caller's key denied the command.
     case denied(reason: String)
-    /// Waits for approval.
+    /// The action was queued for approval.
     case queued(pendingID: String, memoryID: String?)
-    /// The command cannot be carried out as things are; nothing changed.
+    /// The command cannot be executed in the current state. Nothing changed.
     case refused(Refusal, detail: String)
-    /// A vote that did not decide yet.
+    /// A vote was counted, but the quorum has not been reached yet.
     case voted(votes: Int, quorum: Int)
-    /// A pending action was decided, and carried out if approved: the memory that it was about or that it made.
+    /// A pending action was rejected, or approved and executed. `memoryID` is the memory that it affected or created.
     case decided(memoryID: String?, by: String)
-    /// The id that the command was about, or that it made.
+    /// The id that was promoted or restored, or that of a new clone or subscription.
     case promoted(id: String)
     case linked(created: Bool)
-    /// Rows removed.
+    /// The number of rows or items that the command affected.
     case counted(Int)
     case invalidated(previous: String?)
     /// All aliases, oldest first.
     case entity(id: String, created: Bool, aliases: [String])
     case standardSet(id: String, parent: String?)
     case archived(ids: [String], missing: [String])
-    /// - Parameter merged: memories that went into an existing one of the same title under another id.
+    /// - Parameter merged: imported memories that were merged into an existing memory with the same title and a
+    ///   different id.
     case imported(count: Int, links: Int, errors: [String], merged: [MergedID])
 
     // From feature level 3 on.
@@ -58,13 +62,13 @@ public enum Outcome: Hashable, Sendable {
 
     // From feature level 4 on.
 
-    /// A step has removed so many rows, and more may be left.
+    /// One step of a removal removed `count` rows. More may remain, and the next step continues at the cursor.
     case unfinished(count: Int, RemovalPlace)
 }
 
-/// What became of the items of a push, counted as v0.6.3 counts.
+/// Counts the results of the items of a push, in the same way as v0.6.3.
 public struct PushReport: Hashable, Sendable {
-    /// Merged, also when the incoming row lost.
+    /// Memories that were merged, including those where the local row won.
     public var applied = 0
     public var deleted = 0
     public var archived = 0
@@ -74,15 +78,16 @@ public struct PushReport: Hashable, Sendable {
     public var decisions = 0
     public var standards = 0
     public var clears = 0
-    /// Nothing to do it to.
+    /// Items that had no target to apply to.
     public var noop = 0
-    /// Could not be taken.
+    /// Items that could not be applied.
     public var skipped = 0
-    /// Items that changed something here.
+    /// Items that changed the local store.
     public var changed = 0
-    /// Newest time of each sender known under the receiver's name.
+    /// The newest timestamp of each sender, as recorded under the receiver's name.
     public var clock: [ClockEntry] = []
 
+    /// The newest `updated_at` that a sender is known to have seen.
     public struct ClockEntry: Hashable, Sendable {
         public var sender: String
         public var seen: String
@@ -94,7 +99,7 @@ public struct PushReport: Hashable, Sendable {
 
     public init() {}
 
-    /// Adds up the reports of a push that went into the log in several commands; the clock is that of the last.
+    /// Sums the reports of a push that was split into several commands. The last non-empty clock is kept.
     public static func + (left: PushReport, right: PushReport) -> PushReport {
         var sum = right
         for field in fields { sum[keyPath: field] += left[keyPath: field] }
@@ -102,7 +107,7 @@ public struct PushReport: Hashable, Sendable {
         return sum
     }
 
-    /// In the order of the encoding.
+    /// The counters, in encoding order.
     static var fields: [WritableKeyPath<PushReport, Int>] {
         [
             \.applied, \.deleted, \.archived, \.restored, \.links, \.pendings, \.decisions, \.standards, \.clears,
@@ -112,32 +117,33 @@ public struct PushReport: Hashable, Sendable {
     }
 }
 
-/// An imported memory that lives on under the id of the one it was merged into.
+/// The id of an imported memory, and the id of the existing memory that it was merged into.
 public struct MergedID: Hashable, Sendable {
     public var id: String
     public var into: String
 }
 
-/// Why a command changed nothing. Raw values are part of the outcome's encoding.
+/// The reason why a command changed nothing. Raw values are part of the outcome's encoding. The type and case names are
+/// stored too, in the detail of `notExecuted`.
 public enum Refusal: UInt8, Sendable, CaseIterable {
     /// The memory named by `detail` does not exist.
     case memoryMissing = 1
     case pendingMissing = 2
-    /// `detail` is how it was decided.
+    /// The pending action was already decided. `detail` is its status.
     case alreadyDecided = 3
-    /// `detail` is who may approve.
+    /// The caller is not the policy's approver. `detail` is the agent that may approve.
     case wrongApprover = 4
     case voterUnknown = 5
-    /// An approved action cannot be carried out; it is still pending.
+    /// An approved action could not be executed and remains pending.
     case notExecuted = 6
-    /// The memory named by `detail` has the entity's title.
+    /// The memory named by `detail` has the entity's title but is not an entity.
     case notAnEntity = 7
     case ownParent = 8
-    /// `detail` is its size in bytes.
+    /// `detail` is the size of the metadata in bytes.
     case metadataTooLarge = 9
-    /// The archived memory is among the live ones again.
+    /// A live memory has the id of the archived memory to restore.
     case stillThere = 10
-    /// `detail` is the namespace of the memory.
+    /// The target of a promotion is not an ancestor of the memory's namespace, which is in `detail`.
     case notAnAncestor = 11
     /// `detail` is the limit.
     case tooManySubscriptions = 12
@@ -145,12 +151,12 @@ public enum Refusal: UInt8, Sendable, CaseIterable {
     case tooManyTags = 13
     /// `detail` is the limit.
     case tooManyAliases = 14
-    /// `detail` is who asked for the action, and wants to approve it too.
+    /// The requester, named by `detail`, tried to approve their own action.
     case ownRequest = 15
-    /// The caller's key has ended, or it has none and needs one.
+    /// Authentication failed: the caller's key is expired or revoked, or a key is required and none was given.
     case notAdmitted = 16
-    /// `detail` says what stands against this change of keys or signers.
+    /// A change to keys or signers was refused. `detail` is the reason.
     case keyConflict = 17
-    /// `detail` says why it does not hold.
+    /// A signature is invalid. `detail` is the reason.
     case badSignature = 18
 }

@@ -1,6 +1,6 @@
-/// The bytes of an outcome, as the idempotency table keeps them and the node that proposed reads them back.
+/// Encodes and decodes outcomes, for the idempotency table and for the node that proposed the command.
 ///
-/// Kept outcomes must stay readable, so never change the bytes of a version that has been in a table; add a version.
+/// Stored outcomes must stay readable. Never change the encoding of a version that has been stored; add a version.
 public enum OutcomeCodec {
     /// First byte of every outcome.
     public static let version: UInt8 = 1
@@ -37,6 +37,7 @@ public enum OutcomeCodec {
         case merged = 36
     }
 
+    /// Encodes an outcome, preceded by the version byte.
     public static func encode(_ outcome: Outcome) -> [UInt8] {
         var writer = ByteWriter(capacity: 64)
         writer.byte(version)
@@ -44,6 +45,7 @@ public enum OutcomeCodec {
         return writer.bytes
     }
 
+    /// Decodes an outcome, and rejects unknown versions and trailing bytes.
     public static func decode(_ bytes: [UInt8]) throws(CodecError) -> Outcome {
         var reader = ByteReader(bytes)
         let found = try reader.byte("outcome version")
@@ -99,10 +101,10 @@ public enum OutcomeCodec {
             writer.text(id)
         case .idempotencyMismatch:
             writer.byte(Kind.idempotencyMismatch.rawValue)
-        case .unfinished(let count, let place):
+        case .unfinished(let count, let cursor):
             writer.byte(Kind.unfinished.rawValue)
             writer.signed(Int64(count))
-            place.write(to: &writer)
+            cursor.write(to: &writer)
         case .denied, .queued, .refused, .voted, .decided, .promoted, .linked, .counted, .invalidated, .entity,
             .standardSet, .archived, .imported, .pushed, .merged:
             writeLaterKind(outcome, to: &writer)
@@ -169,7 +171,7 @@ public enum OutcomeCodec {
             write(report, to: &writer)
         case .none, .stored, .storedBatch, .updated, .deleted, .touched, .registerSet, .notFound, .versionConflict,
             .registerConflict, .titleTaken, .idTaken, .idempotencyMismatch, .unfinished:
-            preconditionFailure("\(outcome) is written by the other half")
+            preconditionFailure("\(outcome) must be encoded by write(_:to:)")
         }
     }
 
@@ -187,7 +189,7 @@ public enum OutcomeCodec {
             let version = try reader.varint("version")
             return .stored(id: id, version: version, created: try reader.bool("created"))
         case .storedBatch:
-            // One level only: hostile bytes must not recurse.
+            // Batches cannot nest, so that malicious input cannot cause unbounded recursion.
             guard !insideBatch else { throw reader.failure("batch inside a batch") }
             let count = try reader.length("batch", max: CommandLimits.batchMax)
             var outcomes: [Outcome] = []
@@ -295,7 +297,7 @@ public enum OutcomeCodec {
         try reader.optional(what) { reader throws(CodecError) in try text(what, from: &reader) }
     }
 
-    /// Every field of a row; also what the state digest takes in.
+    /// Writes every field of a memory. The state digest uses the same encoding.
     static func write(_ memory: Memory, to writer: inout ByteWriter) {
         writer.text(memory.id)
         writer.byte(memory.tier.rawValue)

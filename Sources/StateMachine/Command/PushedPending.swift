@@ -1,10 +1,11 @@
-/// A push carries a pending action of another store in this shape, with its state there.
+/// A pending action from another store, with the status and votes that it has there.
 public struct PushedPending: CommandBody {
-    /// What is carried out when it is approved here; its pending id, caller and time are those of the request.
+    /// The command to execute if the action is approved here. Its pending id, caller and time are those of the original
+    /// request.
     public var request: GovernedCommand
     public var memoryID: String?
     public var namespace: String
-    /// JSON text, as the other store shows it.
+    /// The payload as JSON text, as the other store displays it.
     public var payload: String
     /// `pending`, `approved` or `rejected`.
     public var status: String
@@ -12,6 +13,7 @@ public struct PushedPending: CommandBody {
     public var decidedAt: String?
     public var votes: [Vote]
 
+    /// One agent's approval of the action.
     public struct Vote: CommandBody {
         public var agentID: String
         public var approvedAt: String

@@ -1,14 +1,15 @@
-/// Bounds one command of a forget, archive, purge or collection.
+/// Limits how much one forget, archive, purge or collect command removes.
 ///
-/// A command is one transaction and is committed before it is applied. One that outgrew the disk could be neither
-/// applied nor taken back. So it stops at a size, and its proposer sends the next one.
+/// A command is committed before it is applied, and is applied in one transaction. A command that needed more disk
+/// space than is free could be neither applied nor withdrawn. So each command stops at a size limit, and the proposer
+/// sends another one to continue.
 public struct RemovalStep: CommandBody {
-    /// Each row counts this much beside its texts, because it changes a page of several indexes.
+    /// The cost charged for each row in addition to its text, because removing it changes a page in several indexes.
     public static let rowBytes = 16 << 10
 
-    /// The step ends with the row that reaches this.
+    /// The step ends with the row that brings its total cost to this limit.
     public var bytesMax: Int
-    /// Where the step before has stopped; nil in the first one.
+    /// The position at which the previous step stopped, or nil for the first step.
     public var place: RemovalPlace?
 
     public init(bytesMax: Int) { self.bytesMax = bytesMax }
@@ -26,15 +27,15 @@ public struct RemovalStep: CommandBody {
     }
 }
 
-/// How far a removal has come. Only apply looks inside.
+/// The position at which a stepwise removal continues. It is opaque outside of apply.
 public struct RemovalPlace: CommandBody {
-    /// The entry of the first step. What was written after it stays.
+    /// The log index of the first step. Rows written after it are not removed.
     var firstIndex: UInt64
-    /// A forget has looked at all rows up to this one.
+    /// The last row number that a forget has examined.
     var row: Int64 = 0
-    /// A purge has looked at all ids up to this one.
+    /// The last id that a purge has examined.
     var id = ""
-    /// The latest time in the archive when a purge began.
+    /// The latest `archived_at` in the archive when the purge began.
     var archivedAt = ""
 
     init(firstIndex: UInt64) { self.firstIndex = firstIndex }

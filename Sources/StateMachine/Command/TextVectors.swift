@@ -1,9 +1,9 @@
-// Vectors on their way through the log: beside a command that writes texts, or as a command of their own.
+// Vectors in log entries, either attached to a command that writes text or as a command of their own.
 //
-// A vector is computed by whoever proposes, never by a replica. It names its text by a digest, so that it is not taken
-// if the row turns out to hold another text.
+// The proposer computes a vector; replicas never do. Each vector identifies its text by a digest, so that it is ignored
+// if the row holds a different text when the entry is applied.
 
-/// What a vector is of.
+/// A hash that identifies the text that a vector was computed from.
 public struct TextDigest: Hashable, Sendable {
     public static let byteCount = 16
     public var bytes: [UInt8]
@@ -23,23 +23,25 @@ public struct TextDigest: Hashable, Sendable {
     }
 }
 
+/// Builds the input of the embedding model.
 public enum EmbeddedText {
-    /// What of a memory is embedded (v0.6.3).
+    /// Returns the text to embed for a memory, in the same form as v0.6.3.
     public static func of(title: String, content: String) -> String { title + " " + content }
 }
 
 /// Vectors of one model for texts that a command may write.
 public struct TextVectors: Hashable, Sendable {
+    /// A vector and the digest of its text.
     public struct Entry: Hashable, Sendable {
         public var text: TextDigest
-        /// Little-endian 32-bit floats, of unit length together.
+        /// A unit-length vector as little-endian 32-bit floats.
         public var vector: [UInt8]
         public init(text: TextDigest, vector: [UInt8]) {
             self.text = text
             self.vector = vector
         }
     }
-    /// Which model computed them; vectors of different models cannot be compared.
+    /// The tag of the model that computed the vectors. Vectors of different models cannot be compared.
     public var model: String
     public var entries: [Entry]
     public init(model: String, entries: [Entry]) {

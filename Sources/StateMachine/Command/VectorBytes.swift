@@ -1,7 +1,10 @@
-/// Vectors as log and tables hold them: little-endian floats of 32 bits, or from feature level 6 on of 16.
+/// Encodes vectors for the log and the tables as little-endian 32-bit floats or, from feature level 6 on, 16-bit
+/// floats.
 ///
-/// The halves are IEEE 754 binary16, converted here because `Float16` is not there on every platform.
+/// The 16-bit format is IEEE 754 binary16 (half precision). It is converted by hand because `Float16` is not available
+/// on every platform.
 public enum VectorBytes {
+    /// Encodes a vector as little-endian 32-bit floats.
     public static func bytes(_ vector: [Float]) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(vector.count * 4)
@@ -12,18 +15,19 @@ public enum VectorBytes {
         return bytes
     }
 
-    /// Bytes beyond the last whole float are ignored.
+    /// Decodes little-endian 32-bit floats, ignoring any bytes after the last whole one.
     public static func floats(_ bytes: UnsafeRawBufferPointer) -> [Float] {
-        (0..<bytes.count / 4).map { place in
-            Float(bitPattern: UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: 4 * place, as: UInt32.self)))
+        (0..<bytes.count / 4).map { index in
+            Float(bitPattern: UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: 4 * index, as: UInt32.self)))
         }
     }
 
-    /// The exponents of the two formats differ by 112. Scaled by that, a float has the bits of a half and 13 more.
+    /// The exponent biases of the two formats differ by 112. After division by 2^112, a float has the bits of a half
+    /// followed by 13 more mantissa bits.
     private static let halfScale: Float = 0x1p112
     private static let halfMax: Float = 65_504
 
-    /// Rounds to the nearest half, ties to even. What is too large becomes the largest, and what is no number 0.
+    /// Rounds to the nearest half, ties to even. Values that are too large are clamped, and NaN becomes 0.
     static func halfBytes(_ vector: [Float]) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(vector.count * 2)
@@ -37,20 +41,20 @@ public enum VectorBytes {
         return bytes
     }
 
-    /// - Parameter count: vectors of equal length that follow each other in `bytes`.
+    /// - Parameter count: the number of consecutive, equally long vectors in `bytes`.
     static func vectors(ofHalves bytes: UnsafeRawBufferPointer, count: Int) -> [[Float]] {
         guard count > 0 else { return [] }
         let dimension = bytes.count / 2 / count
         return (0..<count).map { vector in
-            (vector * dimension..<(vector + 1) * dimension).map { place in
-                let bits = UInt16(littleEndian: bytes.loadUnaligned(fromByteOffset: 2 * place, as: UInt16.self))
+            (vector * dimension..<(vector + 1) * dimension).map { index in
+                let bits = UInt16(littleEndian: bytes.loadUnaligned(fromByteOffset: 2 * index, as: UInt16.self))
                 let magnitude = Float(bitPattern: UInt32(bits & 0x7fff) << 13) * halfScale
                 return bits & 0x8000 == 0 ? magnitude : -magnitude
             }
         }
     }
 
-    /// What is left of a vector once it was stored in halves.
+    /// Returns the vector as it reads back after being stored in half precision.
     static func roundedToHalves(_ vector: [Float]) -> [Float] {
         halfBytes(vector).withUnsafeBytes { vectors(ofHalves: $0, count: 1)[0] }
     }

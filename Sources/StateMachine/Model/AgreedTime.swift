@@ -1,33 +1,39 @@
-/// What a majority of the nodes' clocks agrees on.
+/// The cluster time that a majority of the voters' clocks agree on.
 ///
-/// The rule reads no clock itself, and never believes a single clock of several.
+/// The leader starts a round, and each voter reports its clock through the log. This type never reads a clock itself,
+/// and never trusts a single clock when there are several voters.
 public struct AgreedTime: Hashable, Sendable {
+    /// One voter's clock reading.
     public struct Answer: Hashable, Sendable {
         public var node: UInt64
         public var nanoseconds: Int64
     }
-    /// Clocks this close agree; more than the way of an answer through the log takes.
+    /// The largest spread at which clocks count as agreeing. It exceeds the time that a reading needs to get through
+    /// the log.
     static let toleranceNanoseconds: Int64 = 10 * 1_000_000_000
     static let aheadNanosecondsMax: Int64 = 3_600 * 1_000_000_000
 
-    /// Index of the entry that asked last; 0: nobody asked yet.
+    /// The log index of the entry that started the latest round, or 0 before the first round.
     public var round: UInt64 = 0
     public var voters: [UInt64] = []
-    /// These answers belong to the current round.
+    /// The clock readings of the current round.
     public var answers: [Answer] = []
-    /// The time agreed on last, nanoseconds since 1970, and the round it comes from; 0: there was none yet.
+    /// The last agreed time in nanoseconds since 1970, and the round that produced it. Both are 0 before the first
+    /// agreement.
     public var nanoseconds: Int64 = 0
     public var agreedRound: UInt64 = 0
 
     public init() {}
 
-    /// A majority of the voters answered, and their clocks do not agree. Another answer may still settle it.
+    /// Whether a majority of the voters has reported but their clocks disagree. A further reading may still produce
+    /// agreement.
     public var isDisputed: Bool { round > agreedRound && answers.count > voters.count / 2 }
 
-    /// No voter has answered the open round, as when all of them distrust their clocks after a long downtime.
+    /// Whether the open round has no readings yet, as when all voters distrust their clocks after a long downtime.
     var isUnanswered: Bool { round > agreedRound && answers.isEmpty }
 
-    /// Whether a command may remove data by this time. One that is further ahead comes from a wrong clock.
+    /// Whether a command may use `instant` as a cutoff for removing data. A time too far ahead of the agreed time comes
+    /// from a wrong clock.
     public func covers(_ instant: Int64) -> Bool {
         agreedRound == 0 || Timestamp.difference(instant, nanoseconds) <= Self.aheadNanosecondsMax
     }
@@ -38,7 +44,8 @@ public struct AgreedTime: Hashable, Sendable {
         answers = []
     }
 
-    /// - Returns: whether the answer counted.
+    /// Adds a voter's reading, and updates the agreed time if a majority is now within the tolerance.
+    /// - Returns: false if the round is not open, the node is not a voter, or it has already reported.
     mutating func tell(_ answer: Answer, round: UInt64) -> Bool {
         guard round == self.round, agreedRound < round, voters.contains(answer.node),
             !answers.contains(where: { $0.node == answer.node })
@@ -50,7 +57,7 @@ public struct AgreedTime: Hashable, Sendable {
         for start in 0...(times.count - majority) {
             let (spread, overflow) = times[start + majority - 1].subtractingReportingOverflow(times[start])
             guard !overflow, spread <= Self.toleranceNanoseconds else { continue }
-            // The latest: the others are older by what their answers waited.
+            // Use the latest reading of the majority: the others are behind by the time that they spent waiting.
             nanoseconds = times[start + majority - 1]
             agreedRound = round
             return true
@@ -60,7 +67,7 @@ public struct AgreedTime: Hashable, Sendable {
 }
 
 extension AgreedTime {
-    /// The columns of `clock` behind its key.
+    /// The values of the single row of the `clock` table, key first.
     var values: [Value] {
         [
             .integer(1), .integer(Int64(bitPattern: round)), .text(voters.map { "\($0)" }.joined(separator: ",")),

@@ -1,26 +1,29 @@
 import JSON
 
-/// Who may write, promote and delete in a namespace, and who approves what is queued.
+/// The governance policy of a namespace: who may write, promote and delete, and who approves queued actions.
 ///
-/// This is the policy object of the contract, with its keys, defaults and errors. Requests are judged elsewhere.
+/// The JSON keys, defaults and error messages are those of the v0.6.3 API. `Policy/PolicyEvaluation.swift` enforces the
+/// policy.
 public struct GovernancePolicy: Hashable, Sendable {
+    /// The requirement that a caller must meet to perform an action.
     public enum Level: String, Sendable, CaseIterable {
         case any, registered, owner, approve
     }
+    /// The party that approves queued actions.
     public enum Approver: Hashable, Sendable {
         case human
         case agent(String)
-        /// That many registered agents.
+        /// Approval needs the votes of this many registered agents.
         case consensus(Int)
     }
     public var write: Level
     public var promote: Level
     public var delete: Level
     public var approver: Approver
-    /// Only signed texts are taken. It is called `attested` in JSON.
+    /// Whether the namespace accepts only signed memories. The JSON key is `attested`.
     public var demandsSignature = false
 
-    /// What is shown where none is set; it is not enforced.
+    /// The policy that the API displays for a namespace that has none. It is not enforced.
     public static let shown = GovernancePolicy(write: .any, promote: .any, delete: .owner, approver: .human)
 
     public init(write: Level, promote: Level, delete: Level, approver: Approver) {
@@ -30,17 +33,18 @@ public struct GovernancePolicy: Hashable, Sendable {
         self.approver = approver
     }
 
-    /// Not a policy, in words.
+    /// The reason why a JSON value is not a valid policy.
     public struct Problem: Error, Hashable, Sendable {
         public var reason: String
     }
 
-    /// What must not be set, though a policy of that shape, written into a memory's metadata, is enforced.
+    /// The reason why this policy may not be set through the API, or nil if it may. Such a policy is still enforced if
+    /// it was written directly into a memory's metadata.
     public var invalidity: String? {
         approver == .consensus(0) ? "consensus quorum must be >= 1" : nil
     }
 
-    /// The shape alone. Unknown keys are ignored.
+    /// Parses a policy and checks only its structure (see `validationError`). Unknown keys are ignored.
     public init(_ value: JSONValue) throws(Problem) {
         guard let object = value.objectValue else { throw Problem(reason: "must be an object") }
         guard let write = object["write"] else { throw Problem(reason: "write is required") }
@@ -97,6 +101,7 @@ public struct GovernancePolicy: Hashable, Sendable {
         return .object(object)
     }
 
+    /// Returns the requirement that this policy sets for an action.
     public func level(_ action: ActionKind) -> Level {
         switch action {
         case .store: write

@@ -1,6 +1,6 @@
-// A memory: the row everything else is about.
+// The memory record and its tier.
 //
-// These are plain values, which never read a clock, make an id or touch the database.
+// These are plain values that never read a clock, generate an id or access the database.
 
 /// Lifetime class of a memory. Raw values are part of the command encoding.
 public enum Tier: UInt8, Sendable, CaseIterable {
@@ -23,14 +23,15 @@ public enum Tier: UInt8, Sendable, CaseIterable {
         default: return nil
         }
     }
-    /// Tier of a merged row: never downgraded (semantics of the upsert on title and namespace).
+    /// Returns the tier that results from an upsert on title and namespace. A tier is never downgraded.
     public static func merged(existing: Tier, incoming: Tier) -> Tier {
         if existing == .long || incoming == .long { return .long }
         return incoming == .mid ? .mid : existing
     }
 }
 
-/// The 15 fields of the wire shape, and `version`. Timestamps are RFC 3339 text, kept verbatim.
+/// A stored memory: the 15 fields of the API's JSON object, plus `version`. Timestamps are RFC 3339 text, stored
+/// verbatim.
 public struct Memory: Hashable, Sendable {
     public var id: String
     public var tier: Tier
@@ -48,8 +49,8 @@ public struct Memory: Hashable, Sendable {
     public var expiresAt: String?
     /// Canonical JSON text of an object (keys sorted bytewise, compact).
     public var metadata: String
-    /// Log index of the last change a writer would care about (store, update, promotion); the value of `ETag` and
-    /// `If-Match`. Bookkeeping touches do not move it.
+    /// The log index of the last store, update or promotion, used for `ETag` and `If-Match`. Access tracking by recall
+    /// does not change it.
     public var version: UInt64
 
     public init(

@@ -1,9 +1,9 @@
 import JSON
 
-/// A memory as the JSON object of the contract.
+/// Converts a memory to the JSON object of the v0.6.3 API.
 ///
-/// This tree form is for payloads that are stored. Answers to reads are written without a tree, and the two forms must
-/// agree.
+/// The JSON tree built here is used for stored payloads. Read responses are serialized without building a tree, and
+/// both must produce the same JSON.
 extension Memory {
     public var jsonObject: JSONObject {
         var object = JSONObject([
@@ -20,7 +20,7 @@ extension Memory {
         return object
     }
 
-    /// Metadata as an object; what is none reads as empty.
+    /// The parsed metadata, or an empty object if the metadata is not a JSON object.
     public var metadataObject: JSONObject { Memory.object(metadata).objectValue ?? JSONObject() }
 
     private static func object(_ text: String) -> JSONValue {

@@ -1,12 +1,14 @@
-/// Which embedding model the cluster uses, which one it is changing to, and what each node says that it has.
+/// The replicated state of embedding models: the current model, the model being switched to, and the models that each
+/// node has.
 ///
-/// Models are named by their tags. The store never looks into a model, so a node without any keeps this state too.
+/// Models are identified by their tags. The store never loads a model, so a node without any model keeps this state
+/// too.
 public struct ModelStanding: Hashable, Sendable {
-    /// What one node last said of itself.
+    /// The models that one node last reported.
     public struct Node: Hashable, Sendable {
-        /// The models that it could load.
+        /// The models whose files the node has.
         public var files: [String]
-        /// The models that it can answer with now.
+        /// The models that the node has loaded and can embed with.
         public var loaded: [String]
         public init(files: [String] = [], loaded: [String] = []) {
             self.files = files
@@ -14,25 +16,26 @@ public struct ModelStanding: Hashable, Sendable {
         }
     }
 
-    /// The model that recall goes by; nil while each node goes by its own setting.
+    /// The model that recall uses, or nil while each node uses its own configuration.
     public var current: String?
-    /// The model whose vectors are being made, to take the place of `current`.
+    /// The model that will replace `current` once its vectors have been computed.
     public var next: String?
-    /// By node id. A node that has no model is missing, and one that was removed may still be here.
+    /// Reports by node id. A node without models has no entry, and a removed node may still have one.
     public var nodes: [UInt64: Node] = [:]
-    /// The last entry that took vectors from memories whose texts stayed.
+    /// The log index of the last entry that dropped vectors of memories whose text did not change.
     var droppedIndex: UInt64 = 0
 
     public init() {}
 
-    /// Those of the members that do not have the files of a model, as far as they have said.
+    /// Returns the members that have not reported having the model's files.
     public func lacking(_ model: String, among members: [UInt64]) -> [UInt64] {
         members.filter { nodes[$0]?.files.contains(model) != true }.sorted()
     }
 
     func isChosen(_ model: String) -> Bool { [current, next].contains { $0?.hasSameBytes(as: model) == true } }
 
-    /// Once the cluster has a model, a former leader's late vectors of another one would only have to be dropped again.
+    /// Whether vectors of this model are stored. Once the cluster has chosen a model, late vectors of another model
+    /// from a previous leader are ignored, because they would only be dropped again.
     func takesVectors(of model: String) -> Bool { current == nil || isChosen(model) }
 }
 
@@ -43,14 +46,15 @@ extension ModelStanding {
         let choice = try database.statement("SELECT current, next, dropped_index FROM model_choice")
         defer { choice.reset() }
         if try choice.step() {
-            (current, next) = (choice.optionalText(0), choice.optionalText(1))
+            current = choice.optionalText(0)
+            next = choice.optionalText(1)
             droppedIndex = UInt64(bitPattern: choice.int64(2))
         }
-        let told = try database.statement("SELECT node, files, loaded FROM node_models")
-        defer { told.reset() }
-        while try told.step() {
-            nodes[UInt64(bitPattern: told.int64(0))] = Node(
-                files: TagsText.decode(told.text(1)), loaded: TagsText.decode(told.text(2)))
+        let reports = try database.statement("SELECT node, files, loaded FROM node_models")
+        defer { reports.reset() }
+        while try reports.step() {
+            nodes[UInt64(bitPattern: reports.int64(0))] = Node(
+                files: TagsText.decode(reports.text(1)), loaded: TagsText.decode(reports.text(2)))
         }
     }
 }

@@ -1,14 +1,15 @@
 import JSON
 
-/// Whose a memory is and what it is stay true when it is written again, merged or sent twice.
+/// Keeps a memory's author, last writer and kind correct when it is overwritten or consolidated.
 enum Authorship {
-    /// Names whoever wrote the present text, if that was not the author.
+    /// The metadata key that names the writer of the current text, if that is not the author.
     static let writerKey = "updated_by"
 
-    /// A caller without a name gets a new anonymous id with each request, and so owns nothing.
+    /// Whether the agent id is a real name. An anonymous caller gets a new id for each request, and so owns nothing.
     static func isName(_ agent: String) -> Bool { !agent.isEmpty && !agent.utf8.starts(with: "anonymous:req-".utf8) }
 
-    /// The command line and `mneme mcp` make up a name for each process. This is the part that the next one has too.
+    /// Returns an agent name without its `:pid-` suffix. The CLI and `mneme mcp` generate a name for each process, and
+    /// this prefix is the same across runs.
     static func lastingPart(of name: String) -> String {
         guard ["ai:", "host:", "anonymous:"].contains(where: { name.utf8.starts(with: $0.utf8) }),
             let process = name.utf8.firstRange(of: ":pid-".utf8)
@@ -16,14 +17,14 @@ enum Authorship {
         return String(decoding: name.utf8[..<process.lowerBound], as: UTF8.self)
     }
 
-    /// Whether these are one agent, or two runs of one client on one host.
+    /// Whether two names refer to the same agent, or to two runs of one client on one host.
     static func isSame(_ first: String?, _ second: String) -> Bool {
         first.map { lastingPart(of: $0).hasSameBytes(as: lastingPart(of: second)) } ?? false
     }
 
-    /// The metadata of a memory that is written again.
+    /// Returns the metadata for an overwritten memory, with `updated_by` and the entity kind maintained.
     static func metadata(of new: Memory, over old: Memory, by writer: String?) -> String {
-        // Most metadata holds nothing but the author, who is also the writer. That needs no parsing.
+        // Fast path without parsing: most metadata holds only the author, who is also the writer.
         let name = writer.flatMap { isName($0) ? $0 + "\"" : nil } ?? "anonymous:req-"
         if old.metadata.utf8.starts(with: ("{\"agent_id\":\"" + name).utf8),
             !old.metadata.utf8.contains(UInt8(ascii: ","))
@@ -48,7 +49,8 @@ enum Authorship {
         return after == sent ? new.metadata : after.text
     }
 
-    /// A summary is as private as the most private of its sources, and names all that went into them.
+    /// Returns the metadata for a consolidated memory. It gets the narrowest scope of its sources, and lists all
+    /// contributing memories and agents.
     static func metadata(ofSummary summary: Memory, of sources: [Memory]) -> String {
         var merged = summary.metadataObject
         let scopes = sources.map { RowScope.number(MetadataFields(metadata: $0.metadata).scope) }
@@ -69,22 +71,24 @@ enum Authorship {
 }
 
 extension Memory {
-    /// nil when nobody with a name wrote it.
+    /// The `agent_id` in the metadata, or nil if it is missing or anonymous.
     var author: String? { MetadataFields(metadata: metadata).agentID.flatMap { Authorship.isName($0) ? $0 : nil } }
 }
 
-/// A message is a memory in the inbox namespace of its receiver.
+/// Agent-to-agent messages, which are stored as memories in the recipient's inbox namespace.
 public enum MessageRow {
     private static let prefix = "_messages/"
     private static let subjectKey = "message_title"
-    /// With an id behind it, this is still a valid title.
+    /// The subject is cut to this length, so that the title stays valid after the id is appended.
     private static let subjectScalarsMax = 380
     static let isNoneSQL = "memories.namespace NOT GLOB '\(prefix)*'"
 
+    /// Returns the name of an agent's inbox namespace.
     public static func inbox(of agent: String) -> String { prefix + agent }
     public static func isInbox(_ namespace: String) -> Bool { namespace.utf8.starts(with: prefix.utf8) }
 
-    /// Titles are unique in a namespace, so a further message of one title is stored under a longer one.
+    /// Appends the id to a message's title and saves the original in the metadata. Titles are unique in a namespace,
+    /// but messages may share a subject.
     static func apart(_ command: StoreCommand) -> StoreCommand {
         var message = command
         var metadata = MetadataFields.object(command.metadata) ?? JSONObject()
@@ -94,7 +98,7 @@ public enum MessageRow {
         return message
     }
 
-    /// The message with the title that its sender gave it.
+    /// Returns the message with the original title that its sender gave it.
     @Sendable public static func asSent(_ memory: Memory) -> Memory {
         var message = memory
         message.title = memory.metadataObject[subjectKey]?.stringValue ?? memory.title

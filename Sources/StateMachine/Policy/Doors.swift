@@ -1,12 +1,13 @@
-/// Every command passes here before it is applied, and is asked what it may reach and whether policies allow it.
+/// Authorizes commands: checks key permissions, visibility and namespace policy before a command is applied.
 ///
-/// The list has no default, so a new command cannot be added without saying how the rules hold for it.
+/// The switch has no default case, so a new command cannot be added without deciding how it is authorized. Key checks
+/// are in `Auth/KeyAuthorization.swift`, and policy rules in `PolicyEvaluation.swift`.
 extension ApplyContext {
-    /// - Returns: nil when the command may go on.
+    /// - Returns: the outcome with which the command is refused, or nil if it is authorized.
     func refusal(atDoorOf command: Command) throws(StoreError) -> Outcome? {
         guard isGuarded else { return nil }
-        if let permit = admission.permit, let objection = try objection(of: permit, to: command) {
-            return .denied(reason: objection)
+        if let permit = admission.permit, let reason = try objection(of: permit, to: command) {
+            return .denied(reason: reason)
         }
         switch command {
         case .update(let update):
@@ -28,8 +29,8 @@ extension ApplyContext {
         case .link(let link): return try refusal(ofMissing: [link.key.sourceID, link.key.targetID])
         case .signedLink(let signed): return try refusal(atDoorOf: .link(signed.link))
         case .unlink(let link): return try refusal(ofMissing: [link.sourceID, link.targetID]).map { _ in .counted(0) }
-        case .invalidate(let end):
-            return try refusal(ofMissing: [end.key.sourceID, end.key.targetID]).map { _ in .notFound }
+        case .invalidate(let invalidation):
+            return try refusal(ofMissing: [invalidation.key.sourceID, invalidation.key.targetID]).map { _ in .notFound }
         case .registerEntity(let entity):
             let namespace = try spelled(entity.namespace)
             let held = try holder(namespace, entity.name, at: entity.at)
@@ -38,11 +39,11 @@ extension ApplyContext {
         case .setStandard(let standard): return try refusal(of: standard)
         case .clearStandard(let clear): return try verdict(onPolicyOf: spelled(clear.namespace), by: asker).refusal
         case .decide(let decision): return try refusal(of: decision)
-        // These ask row by row, or can wait for approval, and call the same verdicts themselves.
+        // These commands evaluate the same policies themselves, because they work row by row or can be queued.
         case .store, .storeBatch, .governed, .forget, .purge, .mergeRows, .moveIn, .moveSigned: return nil
-        // Another store has judged what it pushes, and nobody proposes the former import at this level.
+        // A peer has already authorized the items that it pushes, and `importRows` is no longer proposed at this level.
         case .push, .importRows: return nil
-        // These reach no memory of a caller's choice.
+        // These commands do not access a memory that the caller chooses.
         case .touch, .collect, .setRegister, .registerAgent, .subscribe, .unsubscribe, .settle, .setVectors, .notePeers,
             .askTime, .tellTime, .migrateRows, .key, .signer, .setPassages, .useModel, .modelStep:
             return nil
@@ -63,14 +64,15 @@ extension ApplyContext {
         return all
     }
 
-    /// An update is judged as each of the actions whose effect it has.
+    /// Evaluates an update as every action whose effect it has: a store, and possibly a promotion, a deletion or a
+    /// move.
     private func verdict(on update: UpdateCommand, of memory: Memory) throws(StoreError) -> Verdict {
         var all = try verdict(onChanging: memory)
-        let endsNever = update.expiresAt?.isEmpty == true && memory.expiresAt != nil
-        if endsNever || (update.tier == .long && memory.tier != .long) {
+        let clearsExpiry = update.expiresAt?.isEmpty == true && memory.expiresAt != nil
+        if clearsExpiry || (update.tier == .long && memory.tier != .long) {
             all = try all.and(verdict(onEffect: .promote, on: memory, by: asker))
         }
-        if let end = update.expiresAt, !end.isEmpty, memory.outlasts(end) {
+        if let expiry = update.expiresAt, !expiry.isEmpty, memory.outlasts(expiry) {
             all = try all.and(verdict(onEffect: .delete, on: memory, by: asker))
         }
         let target = try spelled(update.namespace ?? memory.namespace)
@@ -79,7 +81,8 @@ extension ApplyContext {
         return try all.and(verdict(.store, in: target, caller: asker, target: nil))
     }
 
-    /// Where only the owner writes, the owner of a memory may still change it.
+    /// Evaluates a change to an existing memory. Under an owner-only write policy, the memory's own author may still
+    /// change it.
     private func verdict(onChanging memory: Memory) throws(StoreError) -> Verdict {
         let writing =
             try Authorship.isSame(memory.author, asker)
@@ -96,7 +99,8 @@ extension ApplyContext {
         return nil
     }
 
-    /// A memory that becomes a standard is made permanent and may get a policy, which others may stand under too.
+    /// Authorizes making a memory a standard. This makes it permanent and may change its policy, which other namespaces
+    /// may also use.
     func refusal(ofMaking memory: Memory, standardBy command: StandardCommand) throws(StoreError) -> Outcome? {
         guard isGuarded, command.policy != nil || memory.tier != .long || memory.expiresAt != nil else { return nil }
         if try repeatsUnkeptPolicy(command) { return nil }
@@ -108,12 +112,12 @@ extension ApplyContext {
     }
 
     private func refusal(of decision: DecideCommand) throws(StoreError) -> Outcome? {
-        var sight = Sight(namespaces: admission.namespaces)
-        if let position = terms.position { sight.position = try spelled(position) }
-        guard sight.isNarrow else { return nil }
+        var scope = Sight(namespaces: admission.namespaces)
+        if let position = terms.position { scope.position = try spelled(position) }
+        guard scope.isNarrow else { return nil }
         var parts = QueryParts()
         parts.require("pending.id = ?", .text(decision.pendingID))
-        parts.requireVisible(from: sight, in: .pending)
+        parts.requireVisible(from: scope, in: .pending)
         let statement = try database.statement("SELECT 1 FROM pending \(parts.whereClause)")
         defer { statement.reset() }
         try statement.bind(parts.arguments)

@@ -1,6 +1,7 @@
-/// Links outlast a stay of their memories in the archive, and keep the spans in which they were valid before.
+/// Preserves links while their memories are archived, and records their earlier validity intervals.
 extension LinkKey {
-    /// Told to other stores as the end of a link that is valid again. Earlier builds take it as an end far away.
+    /// The `valid_until` sent to peers for a link that is valid again. Earlier builds read it as a time in the far
+    /// future.
     public static let openEnd = "2262-01-01T00:00:00+00:00"
 
     var values: [Value] { [.text(sourceID), .text(targetID), .text(relation)] }
@@ -23,15 +24,17 @@ extension ImportedLink {
 }
 
 extension ApplyContext {
-    /// Makes a link valid again that was given an end. If that end has not come yet, its span simply goes on.
-    /// - Returns: false when there is no such link, or it has no end.
+    /// Makes an invalidated link valid again. If its `valid_until` is still in the future, the current interval simply
+    /// continues.
+    /// - Returns: false if there is no such link, or it has no `valid_until`.
     func reopen(_ key: LinkKey, at: String) throws(StoreError) -> Bool {
         guard meta.hasRules, let old = try validity(of: key), let end = old.validUntil else { return false }
         var link = ImportedLink(
             key: key, createdAt: old.createdAt, validFrom: old.validFrom, validUntil: end, observedBy: old.observedBy)
         if !Timestamp.isLater(end, than: at) {
             try put(.linkHistory, link.values)
-            (link.createdAt, link.validFrom) = (later(at, than: old.createdAt), at)
+            link.createdAt = later(at, than: old.createdAt)
+            link.validFrom = at
         }
         link.validUntil = nil
         try update(.links, link.values)
@@ -39,7 +42,7 @@ extension ApplyContext {
         return true
     }
 
-    /// Call it before the memory is removed.
+    /// Moves a memory's links to `archived_links`. Call it before the memory is removed.
     func archiveLinks(of id: String) throws(StoreError) {
         guard meta.hasRules else { return }
         for link in try links(of: id, in: .links) {
@@ -48,7 +51,7 @@ extension ApplyContext {
         }
     }
 
-    /// A link whose other end is still in the archive waits for that one.
+    /// Restores a memory's archived links. A link stays archived until both of its endpoints are live.
     func restoreLinks(of id: String, at: String) throws(StoreError) {
         guard meta.hasRules else { return }
         for link in try links(of: id, in: .archivedLinks) {
@@ -61,7 +64,8 @@ extension ApplyContext {
         }
     }
 
-    /// Removes what waited for a memory, once that is neither live nor in the archive.
+    /// Records a removed id. Once the memory is neither live nor archived, this also deletes its archived links and
+    /// their history.
     func forgetPast(of id: String, in namespace: String? = nil) throws(StoreError) {
         guard meta.hasRules else { return }
         try noteFormerID(id, in: namespace)

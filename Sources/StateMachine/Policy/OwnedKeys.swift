@@ -1,9 +1,10 @@
-/// An idempotency key belongs to its caller, and the version that a write expects belongs to its request.
+/// Scopes an idempotency key to its caller, and includes a write's expected version in its request digest.
 ///
-/// A request and its retry may be proposed on both sides of the entry that raises the level to 4, in either order. So
-/// each looks for the other's form of the key too, and the write still happens once.
+/// A request and its retry may be proposed on opposite sides of the entry that raises the feature level to 4, in either
+/// order. Each therefore also looks up the other form of the key, so that the write still happens only once.
 extension Idempotency {
-    /// No key holds a line feed, so keys with an owner are apart from those without.
+    /// Appends a line feed and the owner to the key. Client keys cannot contain a line feed, so scoped and unscoped
+    /// keys never collide.
     func owned(by envelope: CommandEnvelope) -> Idempotency {
         var owned = Idempotency(key: "\(key)\n\(Self.owner(envelope.caller ?? ""))", requestDigest: requestDigest)
         if let version = envelope.command.expectedVersion {
@@ -12,10 +13,11 @@ extension Idempotency {
         return owned
     }
 
-    /// The command line makes up a name for each process, and `--idempotency-key` is for repeating it in another.
+    /// Returns the owner for a caller name. The CLI's per-process names map to the empty owner, because
+    /// `--idempotency-key` is meant for retrying from another process.
     private static func owner(_ name: String) -> String {
-        let lasting = Authorship.lastingPart(of: name)
-        return lasting.hasSameBytes(as: name) || name.utf8.starts(with: "ai:".utf8) ? lasting : ""
+        let stable = Authorship.lastingPart(of: name)
+        return stable.hasSameBytes(as: name) || name.utf8.starts(with: "ai:".utf8) ? stable : ""
     }
 }
 
@@ -34,8 +36,8 @@ extension Command {
 }
 
 extension ApplyContext {
-    /// - Parameter knowsOwner: false when the proposer was below level 4, and may have left the caller out.
-    /// - Returns: the encoded answer to a key that was used before.
+    /// - Parameter knowsOwner: false if the proposer was below feature level 4 and may have omitted the caller.
+    /// - Returns: the encoded outcome to return for a key that was used before, or nil for a new key.
     func earlierOutcome(_ bare: Idempotency, owned: Idempotency, knowsOwner: Bool) throws(StoreError) -> [UInt8]? {
         if knowsOwner, let earlier = try answer(to: owned) { return earlier }
         if let earlier = try answer(to: bare) { return earlier }

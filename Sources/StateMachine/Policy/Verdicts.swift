@@ -1,12 +1,12 @@
-/// The one rule of policy: a request is judged by what it does to a memory, whichever route it came by.
+/// Policy evaluation. A request is evaluated by its effect on a memory, regardless of the API route that it used.
 extension Verdict {
-    /// The stricter of two.
+    /// Returns the stricter of two decisions.
     func and(_ other: Verdict) -> Verdict {
         if case .deny = self { return self }
         return other == .allow ? self : other
     }
 
-    /// Why a request that cannot wait for approval is denied.
+    /// The denial reason for a request that cannot be queued for approval, or nil if it is allowed.
     var objection: String? {
         switch self {
         case .allow: nil
@@ -19,7 +19,7 @@ extension Verdict {
 }
 
 extension ApplyContext {
-    /// Without any standard, position or key there is nothing to ask, and a write pays no query for the rules.
+    /// Whether any standard, viewing namespace or key could restrict the command. If not, authorization costs no query.
     var isGuarded: Bool { meta.hasRules && (standardsCount > 0 || terms.position != nil || admission.permit != nil) }
     var asker: String { caller ?? "" }
 
@@ -35,7 +35,8 @@ extension ApplyContext {
         return try writing.and(verdict(onReaching: held, by: agent)).and(verdict(onOverwriting: held, by: agent))
     }
 
-    /// Storing a title again can make its memory permanent or end it sooner, as an update can.
+    /// Evaluates a store. Storing over an existing title can make that memory permanent or shorten its TTL, so it is
+    /// also checked as a promotion or deletion.
     func verdict(on store: StoreCommand, in namespace: String, by agent: String) throws(StoreError) -> Verdict {
         var all = try verdict(onStoring: store.title, in: namespace, by: agent, at: store.at)
         guard isGuarded, store.tier == .long || terms.setsLife(of: store.id), !MessageRow.isInbox(namespace),
@@ -44,39 +45,43 @@ extension ApplyContext {
         if store.tier == .long, held.tier != .long {
             all = try all.and(verdict(onEffect: .promote, on: held, by: agent))
         }
-        if let end = try end(after: store, of: held), held.outlasts(end) {
+        if let expiry = try end(after: store, of: held), held.outlasts(expiry) {
             all = try all.and(verdict(onEffect: .delete, on: held, by: agent))
         }
         return all
     }
 
-    /// Judges a request that has the effect of an action, and for which v0.6.3 asked no policy. Its clients go on under
-    /// `owner`: the next run of the author counts as the author, and what nobody owns is for the nameless and for keepers.
+    /// Evaluates a request that has the effect of `action`, but that v0.6.3 did not check against the policy.
+    ///
+    /// To keep v0.6.3 clients working, the `owner` level is relaxed: a later run of the author's client counts as the
+    /// author, and a memory without an author is open to anonymous callers and to the policy's owners.
     func verdict(onEffect action: ActionKind, on memory: Memory, by agent: String) throws(StoreError) -> Verdict {
-        let usual = try verdict(action, in: memory.namespace, caller: agent, target: memory)
-        // Being the owner makes up for no right that the key lacks.
-        guard case .deny(let reason) = usual, objection(toWritingIn: memory.namespace) == nil else { return usual }
+        let decision = try verdict(action, in: memory.namespace, caller: agent, target: memory)
+        // Ownership does not substitute for a permission that the key lacks.
+        guard case .deny(let reason) = decision, objection(toWritingIn: memory.namespace) == nil else {
+            return decision
+        }
         if try policy(of: memory.namespace)?.policy.level(action) == .owner {
-            let keepers = try keepers(of: memory.namespace)
-            let owners = memory.author.map { [$0] } ?? keepers
+            let ownersOfPolicy = try keepers(of: memory.namespace)
+            let owners = memory.author.map { [$0] } ?? ownersOfPolicy
             if owners.contains(where: { Authorship.isSame($0, agent) }) { return .allow }
             if memory.author == nil, !Authorship.isName(agent) { return .allow }
         }
         return .deny("\(reason), for memory \(memory.id) in '\(memory.namespace)'")
     }
 
-    /// For forget, archive and consolidate.
+    /// Evaluates the removal of a memory by a forget, archive or consolidate.
     func verdict(onSweeping memory: Memory, by agent: String) throws(StoreError) -> Verdict {
         try verdict(onEffect: .delete, on: memory, by: agent).and(verdict(onPoliciesIn: memory, by: agent))
     }
 
-    /// A title leads to a memory as an id does.
+    /// Denies access by title to a memory that the caller cannot see and did not write, just as access by id is denied.
     func verdict(onReaching memory: Memory?, by agent: String) throws(StoreError) -> Verdict {
         guard let memory, try !sees(memory), !Authorship.isSame(memory.author, agent) else { return .allow }
         return .deny("the title belongs to a memory that is not visible from as_agent")
     }
 
-    /// Whoever replaces what somebody else wrote deletes it.
+    /// Evaluates an overwrite. Overwriting another agent's memory counts as deleting it.
     func verdict(onOverwriting memory: Memory, by agent: String) throws(StoreError) -> Verdict {
         guard let author = memory.author, !Authorship.isSame(author, agent) else {
             return try verdict(onPoliciesIn: memory, by: agent)
@@ -89,8 +94,9 @@ extension ApplyContext {
             .and(verdict(onPoliciesIn: memory, by: agent))
     }
 
-    /// A copy is a promotion where the memory is, and a store where it goes.
-    /// - Returns: also the namespace whose approver decides.
+    /// Evaluates a promotion. A clone counts as a promotion in the source namespace and as a store in the target
+    /// namespace.
+    /// - Returns: the decision, and the namespace whose approver decides if the action is queued.
     func verdict(
         on promotion: PromoteCommand, of memory: Memory, by agent: String
     ) throws(StoreError) -> (Verdict, namespace: String) {
@@ -107,32 +113,34 @@ extension ApplyContext {
         return (own.and(there), there == .queue ? target : memory.namespace)
     }
 
-    /// - Parameter standing: what the row would replace.
-    func objection(toImporting memory: Memory, over standing: Memory?) throws(StoreError) -> String? {
+    /// - Parameter existing: the memory that the imported row would replace.
+    func objection(toImporting memory: Memory, over existing: Memory?) throws(StoreError) -> String? {
         guard isGuarded else { return nil }
-        if let objection = try objection(toUnsigned: memory, over: standing) { return objection }
+        if let reason = try objection(toUnsigned: memory, over: existing) { return reason }
         var all = try keepersVerdict(.store, in: memory.namespace, target: nil)
-        guard let standing else { return all.objection }
-        all = try all.and(verdict(onReaching: standing, by: asker)).and(verdict(onPoliciesIn: standing, by: asker))
-        let isOthers = standing.author.map { !Authorship.isSame($0, asker) } ?? false
-        if isOthers || !standing.namespace.hasSameBytes(as: memory.namespace) {
-            all = try all.and(keepersVerdict(.delete, in: standing.namespace, target: standing))
+        guard let existing else { return all.objection }
+        all = try all.and(verdict(onReaching: existing, by: asker)).and(verdict(onPoliciesIn: existing, by: asker))
+        let isOthers = existing.author.map { !Authorship.isSame($0, asker) } ?? false
+        if isOthers || !existing.namespace.hasSameBytes(as: memory.namespace) {
+            all = try all.and(keepersVerdict(.delete, in: existing.namespace, target: existing))
         }
         return all.objection
     }
 
     // MARK: Who may change a policy
 
-    /// Restoring, purging, importing and moving out have no form that waits for approval. They would be impossible under
-    /// some policies, so those who could lift the policy anyway may do them.
+    /// Evaluates an action that cannot be queued for approval: a restore, purge, import or move to another namespace.
+    /// Some policies would make these impossible, so the policy's owners, who could lift it anyway, may always perform
+    /// them.
     func keepersVerdict(_ action: ActionKind, in namespace: String, target: Memory?) throws(StoreError) -> Verdict {
-        let usual = try verdict(action, in: namespace, caller: asker, target: target)
-        guard usual != .allow, objection(toWritingIn: namespace) == nil else { return usual }
+        let decision = try verdict(action, in: namespace, caller: asker, target: target)
+        guard decision != .allow, objection(toWritingIn: namespace) == nil else { return decision }
         if let target, try verdict(onEffect: action, on: target, by: asker) == .allow { return .allow }
-        return try keepers(of: namespace).contains { Authorship.isSame($0, asker) } ? .allow : usual
+        return try keepers(of: namespace).contains { Authorship.isSame($0, asker) } ? .allow : decision
     }
 
-    /// Who set the policy, who wrote the memory that holds it, and the approver that it names.
+    /// Returns the owners of a policy: the agent that set it, the author of the memory that holds it, and the approver
+    /// that it names.
     private func keepers(of namespace: String) throws(StoreError) -> [String] {
         guard let (policy, standard) = try policy(of: namespace) else { return [] }
         var names = [try steward(of: namespace), standard.author].compactMap { $0 }
@@ -150,7 +158,8 @@ extension ApplyContext {
         try steward(of: namespace) == nil && standard.author?.hasSameBytes(as: StandardRow.owner) ?? true
     }
 
-    /// Nobody knows who set a policy before level 4, and their script has to be able to run again.
+    /// Whether the command only repeats an existing policy that has no owner. The setter of a policy from before
+    /// feature level 4 is unknown, and their setup script must be able to run again.
     func repeatsUnkeptPolicy(_ command: StandardCommand) throws(StoreError) -> Bool {
         let namespace = try spelled(command.namespace)
         guard let (policy, memory) = try policy(of: namespace), try isUnkept(namespace, memory),
@@ -160,26 +169,27 @@ extension ApplyContext {
         return try standard(of: namespace)?.parent.hasSameBytes(as: parent) ?? false
     }
 
-    /// A policy is changed by its keepers, or by somebody whom it refuses nothing.
+    /// Evaluates a change to a namespace's policy. It is allowed for the policy's owners, and for any agent that the
+    /// policy allows every action.
     func verdict(onPolicyOf namespace: String, by agent: String) throws(StoreError) -> Verdict {
         guard let (_, standard) = try policy(of: namespace) else { return .allow }
-        let keepers = try keepers(of: namespace)
-        if keepers.contains(where: { Authorship.isSame($0, agent) }) { return .allow }
-        // Clients of v0.6.3 set policies without a name, and have to be able to change what they set.
-        let isUnkept = try isUnkept(namespace, standard)
-        if isUnkept, !Authorship.isName(agent) { return .allow }
+        let owners = try keepers(of: namespace)
+        if owners.contains(where: { Authorship.isSame($0, agent) }) { return .allow }
+        // Clients of v0.6.3 set policies anonymously, and must be able to change them again.
+        let isUnowned = try isUnkept(namespace, standard)
+        if isUnowned, !Authorship.isName(agent) { return .allow }
         for action in ActionKind.allCases where try verdict(action, in: namespace, caller: agent, target: nil) != .allow
         {
             let hint =
-                isUnkept
+                isUnowned
                 ? "it has no keeper: clear it without a name, then set it with yours"
-                : "its keepers: \(keepers.joined(separator: ", "))"
+                : "its keepers: \(owners.joined(separator: ", "))"
             return .deny("governance: caller '\(agent)' may not change the standard of '\(namespace)' (\(hint))")
         }
         return .allow
     }
 
-    /// Changing or removing the memory of a standard changes every namespace that stands under it.
+    /// Evaluates changing or removing a memory as a policy change in every namespace that uses it as its standard.
     func verdict(onPoliciesIn memory: Memory, by agent: String) throws(StoreError) -> Verdict {
         guard meta.hasRules, standardsCount > 0 else { return .allow }
         let namespaces = try rows(

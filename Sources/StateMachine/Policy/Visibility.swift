@@ -1,14 +1,15 @@
-/// The one rule of who sees what, for reads and writes alike.
+/// The visibility rule, which applies to both reads and writes.
 ///
-/// From a position one sees what is `collective`, what lies in the position's own namespace, and what is shared with the
-/// `team`, `unit` or `org` at or below the first, second or third ancestor. Names are compared byte by byte.
+/// From a viewing namespace, a caller sees memories with the scope `collective`, all memories in that namespace, and
+/// memories with the scope `team`, `unit` or `org` at or below its first, second or third ancestor, respectively. Names
+/// are compared byte by byte.
 struct Visibility {
     fileprivate let own: String
     fileprivate let shared: [(scope: String, root: String)]
 
-    init(from position: String) {
-        own = position
-        shared = zip(["team", "unit", "org"], NamespacePath.ancestors(position).dropFirst()).map { ($0, $1) }
+    init(from viewingNamespace: String) {
+        own = viewingNamespace
+        shared = zip(["team", "unit", "org"], NamespacePath.ancestors(viewingNamespace).dropFirst()).map { ($0, $1) }
     }
 
     /// The scopes that are visible in a namespace, one bit for each `RowScope`.
@@ -28,7 +29,8 @@ struct Visibility {
     }
 }
 
-/// What narrows a look at the store: the position that the caller chose, and the namespaces that its key may read.
+/// Restricts which memories a request can see, by the caller's viewing namespace and the namespaces that its key may
+/// read.
 struct Sight {
     var position: String?
     var namespaces: NamespaceSet?
@@ -37,11 +39,11 @@ struct Sight {
 }
 
 extension QueryParts {
-    /// Where a table has the scope and the namespace of the memory that a row is about.
+    /// The SQL expressions for the scope and namespace of the memory that a table's row refers to.
     struct ScopeColumns {
         var scope: String
         var namespace: String
-        /// A further namespace that the row names.
+        /// A second namespace in the row, which the key must also be able to read.
         var origin: String?
 
         static let memories = ScopeColumns(scope: "memories.scope", namespace: "memories.namespace")
@@ -56,43 +58,44 @@ extension QueryParts {
         }
     }
 
-    /// The first half finds through the index that ignores case, and the second decides.
+    /// Returns an SQL condition that matches an id exactly. The first comparison uses the case-insensitive index, and
+    /// the second checks the case.
     static func hasID(_ column: String) -> String {
         "memories.id COLLATE NOCASE = \(column) AND memories.id = \(column)"
     }
 
-    /// The rule of `Visibility` as SQL. Without a position or a key everything is visible.
-    mutating func requireVisible(from sight: Sight, in columns: ScopeColumns = .memories) {
-        require(columns.namespace, within: sight.namespaces)
-        if let origin = columns.origin { require(origin, within: sight.namespaces) }
-        guard let position = sight.position else { return }
+    /// Adds the rule of `Visibility` as an SQL condition. Without a viewing namespace or a key, everything is visible.
+    mutating func requireVisible(from visibility: Sight, in columns: ScopeColumns = .memories) {
+        require(columns.namespace, within: visibility.namespaces)
+        if let origin = columns.origin { require(origin, within: visibility.namespaces) }
+        guard let position = visibility.position else { return }
         let rule = Visibility(from: position)
         let scope = columns.scope
         let name = columns.namespace
         var condition = "\(scope) = 'collective' OR (\(name) = ? AND \(scope) IN ('private', 'team', 'unit', 'org'))"
         var texts = [rule.own]
         for (shared, root) in rule.shared {
-            // What is below a path sorts between it with a slash and it with the character after the slash.
+            // The descendants of a path sort between `path/` and `path0`, because `0` follows `/` in ASCII.
             condition += " OR (\(scope) = '\(shared)' AND (\(name) = ? OR (\(name) >= ? AND \(name) < ?)))"
             texts += [root, root + "/", root + "0"]
         }
         require("(\(condition))", with: texts.map { .text($0) })
     }
 
-    /// The memories whose ids stand in these columns have to be visible.
-    /// - Parameter orArchived: an id without a live memory is judged by its row in the archive.
-    mutating func requireVisible(from sight: Sight, ids columns: [String], orArchived: Bool = false) {
-        guard sight.isNarrow else { return }
+    /// Adds conditions that the memories whose ids are in these columns are visible.
+    /// - Parameter orArchived: an id without a live memory is checked against its archived row.
+    mutating func requireVisible(from visibility: Sight, ids columns: [String], orArchived: Bool = false) {
+        guard visibility.isNarrow else { return }
         for column in columns {
             var inner = QueryParts()
             inner.require(Self.hasID(column))
-            inner.requireVisible(from: sight)
+            inner.requireVisible(from: visibility)
             var condition = "EXISTS (SELECT 1 FROM memories \(inner.whereClause))"
             var archived = QueryParts()
             if orArchived {
                 archived.require("archive.id = \(column)")
                 archived.require("NOT EXISTS (SELECT 1 FROM memories WHERE \(Self.hasID(column)))")
-                archived.requireVisible(from: sight, in: .archive)
+                archived.requireVisible(from: visibility, in: .archive)
                 condition = "(\(condition) OR EXISTS (SELECT 1 FROM archive \(archived.whereClause)))"
             }
             require(condition, with: inner.arguments + archived.arguments)
@@ -101,7 +104,7 @@ extension QueryParts {
 }
 
 extension StoreReader {
-    /// The same state, in which only what is visible from the position exists.
+    /// Returns a reader of the same state that sees only the memories visible from the given viewing namespace.
     public func looking(from position: String?) -> StoreReader {
         var reader = self
         reader.position = position.map(spelled)

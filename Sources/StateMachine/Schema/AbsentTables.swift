@@ -1,12 +1,12 @@
-/// A new node is read, and may apply writes of memories, before its log has brought the tables of schema 3. Until then
-/// those tables read as empty, so that no query has to ask whether they are there.
+/// Makes the tables of schema 3 read as empty until they exist, so that queries need not check for them. A new node
+/// serves reads, and may apply memory writes, before its log creates those tables.
 extension Database {
     func hasStandIn(for table: Table) -> Bool {
         schemaVersion < BaselineSchema.version && Table.ofBaseline.contains { $0.number == table.number }
     }
 
-    /// Puts an empty stand-in before a `SELECT` for each absent table that it names. Nothing is created, so the file and
-    /// its snapshots stay as they are, and a write to such a table still fails.
+    /// Prefixes a `SELECT` with an empty common table expression for each absent table that it names. Nothing is
+    /// created, so the file and its snapshots stay unchanged, and a write to such a table still fails.
     func withAbsentTablesEmpty(_ sql: String) -> String {
         guard schemaVersion < BaselineSchema.version, sql.hasPrefix("SELECT") else { return sql }
         let words = sql.split { !$0.isLetter && $0 != "_" }

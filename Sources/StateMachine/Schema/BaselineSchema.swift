@@ -1,7 +1,7 @@
-/// The schema of the first release comes about in two steps, and every log takes both.
+/// The schema of the first release, which every store builds in two steps.
 ///
-/// A store is founded with schema 2, and the entry that raises the cluster to feature level 2 adds the tables of
-/// schema 3. That step is part of the digest, so neither its place nor these definitions may change.
+/// A new store has schema 2, and the entry that raises the cluster to feature level 2 adds the tables of schema 3. That
+/// step is part of the digest, so neither its position in the log nor these definitions may change.
 enum BaselineSchema {
     static let foundingVersion: Int64 = 2
     static let version: Int64 = 3
@@ -24,8 +24,8 @@ enum BaselineSchema {
             digest BLOB NOT NULL, next_row INTEGER NOT NULL, session_ttl INTEGER NOT NULL,
             session_rows_max INTEGER NOT NULL, session_bytes_max INTEGER NOT NULL)
         """,
-        // The cluster configuration last applied, as it stood in its entry. A table of its own, because the row of
-        // `meta` is written with every transaction and this one hardly ever.
+        // The last applied cluster configuration, as encoded in its entry. It has its own table because it rarely
+        // changes, whereas the row of `meta` is rewritten in every transaction.
         """
         CREATE TABLE configuration (
             one INTEGER PRIMARY KEY CHECK (one = 1), entry_index INTEGER NOT NULL, bytes BLOB NOT NULL)
@@ -38,11 +38,11 @@ enum BaselineSchema {
             source TEXT NOT NULL, agent_id TEXT, scope TEXT NOT NULL, namespace TEXT NOT NULL, title TEXT NOT NULL,
             tags TEXT NOT NULL, metadata TEXT NOT NULL, content TEXT NOT NULL)
         """,
-        // One index serves exact ids and prefixes, which match ignoring ASCII case; exactness of the former and
-        // uniqueness are checked by the applier.
+        // One index serves both exact ids and prefixes, which match ignoring ASCII case. Apply checks the case of exact
+        // ids, and their uniqueness.
         "CREATE INDEX memories_id ON memories (id COLLATE NOCASE)",
         "CREATE UNIQUE INDEX memories_title ON memories (namespace, title)",
-        // `tier` rides along so that statistics read this index alone.
+        // `tier` is included so that this index covers the statistics queries.
         "CREATE INDEX memories_namespace_order ON memories (namespace, priority DESC, updated_at DESC, tier)",
         "CREATE INDEX memories_order ON memories (priority DESC, updated_at DESC)",
         "CREATE INDEX memories_expiry ON memories (expires_at) WHERE expires_at IS NOT NULL",
@@ -61,7 +61,7 @@ enum BaselineSchema {
         """,
     ]
 
-    /// These statements lead from schema 2 to schema 3.
+    /// The statements that migrate schema 2 to schema 3.
     static let stepDefinitions = [
         """
         CREATE TABLE links (
@@ -112,7 +112,8 @@ enum BaselineSchema {
             number INTEGER PRIMARY KEY, subscription_id TEXT NOT NULL, event TEXT NOT NULL, memory_id TEXT NOT NULL,
             namespace TEXT NOT NULL, agent_id TEXT, created_at TEXT NOT NULL)
         """,
-        // `row` is that of the memory. The index tells what changed since, without touching the vectors.
+        // `row` is the memory's row number. The index finds vectors changed since a log index without reading the
+        // vectors.
         """
         CREATE TABLE vectors (
             row INTEGER PRIMARY KEY, model TEXT NOT NULL, changed_index INTEGER NOT NULL, vector BLOB NOT NULL)

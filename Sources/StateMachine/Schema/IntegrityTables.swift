@@ -2,11 +2,11 @@
 extension Table {
     /// When an id was last deleted (it has a tombstone) or revived (it has none), and which sender deleted it.
     static let presenceTimes = Table(40, "presence_times", key: ["id"], ["at", "sender"])
-    /// The newest row of an id, where `memories` shows something else because two ids claim one title.
+    /// The newest row of an id, if `memories` holds something else because two ids claim one title.
     static let titleClaims = Table(41, "title_claims", key: ["id"], ["namespace", "title", "memory"])
     /// The id under which each recent version of a text was written. Only a store with peers fills it.
     static let versionOwners = Table(42, "version_owners", key: ["fingerprint"], ["id", "is_first_hand", "number"])
-    /// The namespaces that a short id has left. In these it is never taken for the prefix of another id.
+    /// The namespaces that a short id was removed from. In them, it is never resolved as a prefix of another id.
     static let formerIDNamespaces = Table(46, "former_id_namespaces", key: ["id", "namespace"], [])
     /// The parent of a standard, if an administrator of the parent has named it.
     static let namedParents = Table(47, "named_parents", key: ["namespace", "parent"], [])

@@ -1,12 +1,12 @@
-/// The replicated tables of feature level 5, and the step that makes them.
+/// The replicated tables of feature level 5, and the migration that creates them.
 extension Table {
     /// `body` is an encoded `AccessKey`.
     static let accessKeys = Table(24, "access_keys", key: ["id"], ["body"])
-    /// One row from the first key on: a `KeyRing.Mode`.
+    /// One row with the `KeyRing.Mode`, present once the first key has been created.
     static let keyMode = Table(25, "key_mode", key: ["one"], ["mode"])
-    /// The key with which a subscription ends.
+    /// The key that owns each subscription. The subscription is removed when that key expires or is revoked.
     static let keySubscriptions = Table(26, "key_subscriptions", key: ["subscription_id"], ["key_id"])
-    /// The `Credential` of each entry that has rows in the stream of changes.
+    /// The `Credential` of each log entry that has rows in the change stream.
     static let askers = Table(27, "askers", key: ["entry_index"], ["credential"])
     /// The public keys of agents that sign.
     static let signers = Table(28, "signers", key: ["name"], ["public_key", "revoked"])
@@ -20,7 +20,9 @@ extension Table {
         "CREATE TABLE key_mode (one INTEGER PRIMARY KEY CHECK (one = 1), mode INTEGER NOT NULL)",
         "CREATE TABLE key_subscriptions (subscription_id TEXT PRIMARY KEY, key_id INTEGER NOT NULL) WITHOUT ROWID",
         "CREATE TABLE askers (entry_index INTEGER PRIMARY KEY, credential BLOB NOT NULL)",
-        "CREATE TABLE signers (name TEXT PRIMARY KEY, public_key BLOB NOT NULL, revoked INTEGER NOT NULL) WITHOUT ROWID",
+        """
+        CREATE TABLE signers (name TEXT PRIMARY KEY, public_key BLOB NOT NULL, revoked INTEGER NOT NULL) WITHOUT ROWID
+        """,
         """
         CREATE TABLE link_signatures (
             source_id TEXT NOT NULL, target_id TEXT NOT NULL, relation TEXT NOT NULL, signer TEXT NOT NULL,

@@ -1,7 +1,7 @@
-/// From the tables of one feature level to those of the next, at the same index on every replica.
+/// Migrates the tables from one feature level to the next, at the same log index on every replica.
 ///
-/// A migration runs inside the transaction of the entry that raised the level, so a replica has all of it or none, and
-/// a snapshot carries it. It must never run at another moment, such as a start, or replicas would differ at one index.
+/// A migration runs in the transaction of the entry that raises the level, so it is atomic and snapshots include it. It
+/// must never run at any other time, such as at startup, or replicas would differ at the same index.
 enum Migration {
     /// The schema that commands of a feature level need.
     static func schemaVersion(featureLevel: UInt16) -> Int64 {
@@ -9,7 +9,7 @@ enum Migration {
         return BaselineSchema.version(for: featureLevel)
     }
 
-    /// Does nothing when the store is there already.
+    /// Creates the missing tables up to `version`. It does nothing if the store already has that version.
     static func run(to version: Int64, from found: Int64, in database: Database) throws(StoreError) {
         guard found < version else { return }
         if found < BaselineSchema.version {

@@ -1,12 +1,13 @@
-/// The replicated tables of feature level 6, and the step that makes them.
+/// The replicated tables of feature level 6, and the migration that creates them.
 ///
-/// The step moves no row. What the table `vectors` holds stays there and counts as the first passage of its memory.
+/// The migration moves no rows. A vector in the `vectors` table stays there and counts as the first passage of its
+/// memory.
 extension Table {
     /// The vectors of one model for one memory: `count` of them, of 16-bit floats, one after the other.
     static let passages = Table(30, "passages", key: ["row", "model"], ["changed_index", "count", "vectors"])
-    /// At most one row: what `ModelStanding` has beside its nodes.
+    /// At most one row: the fields of `ModelState` other than `nodes`.
     static let modelChoice = Table(31, "model_choice", key: ["one"], ["current", "next", "dropped_index"])
-    /// Both lists are JSON arrays of tags.
+    /// The models that each node reported. Both lists are JSON arrays of model tags.
     static let nodeModels = Table(32, "node_models", key: ["node"], ["files", "loaded"])
 
     static let ofModels = [passages, modelChoice, nodeModels]
@@ -17,7 +18,7 @@ extension Table {
             row INTEGER NOT NULL, model TEXT NOT NULL, changed_index INTEGER NOT NULL, count INTEGER NOT NULL,
             vectors BLOB NOT NULL, PRIMARY KEY (row, model))
         """,
-        // A start learns from this what has changed, without reading the floats.
+        // At startup, this index shows which rows changed without reading the vectors.
         "CREATE INDEX passages_model ON passages (model, row, changed_index)",
         """
         CREATE TABLE model_choice (

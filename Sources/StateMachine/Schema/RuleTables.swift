@@ -1,18 +1,19 @@
-/// The replicated tables of feature level 4, and the step that makes them.
+/// The replicated tables of feature level 4, and the migration that creates them.
 extension Table {
-    /// The ends that somebody chose. A row counts as long as its memory has exactly this end.
+    /// The expiries that clients set explicitly. A row applies only while its memory has exactly this expiry.
     static let setLives = Table(19, "set_lives", key: ["memory_id"], ["expires_at"])
-    /// Who gave a namespace its policy, if they said their name.
+    /// The agent that set each namespace's policy, if the caller was known.
     static let stewards = Table(20, "stewards", key: ["namespace"], ["agent_id"])
-    /// Links that wait for an end to come back from the archive.
+    /// Links with an archived endpoint, kept until that endpoint is restored.
     static let archivedLinks = Table(
         21, "archived_links", key: ["source_id", "target_id", "relation"],
         ["created_at", "valid_from", "valid_until", "observed_by"])
-    /// The earlier spans of links that were ended and made again. The columns are in the order of `links`.
+    /// The earlier validity intervals of links that were invalidated and created again. The columns are in the order of
+    /// `links`.
     static let linkHistory = Table(
         22, "link_history", key: ["source_id", "target_id", "relation", "created_at"],
         ["valid_from", "valid_until", "observed_by"])
-    /// Imported ids whose memory has left. They must never be taken for the prefix of another id.
+    /// The imported ids of removed memories. They must never be resolved as a prefix of another id.
     static let formerIDs = Table(23, "former_ids", key: ["id"], [])
 
     static let ofRules = [setLives, stewards, archivedLinks, linkHistory, formerIDs]

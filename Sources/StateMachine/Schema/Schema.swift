@@ -1,33 +1,36 @@
-/// The tables of a store.
+/// The schema versions, and the creation and verification of a store's database.
 ///
-/// This file defines the versions of the schema and the one row of `meta`. The schema must not use triggers, because
-/// they make FTS5 flush its pending terms for every row (docs/decisions/002-sqlite-c-api.md).
+/// The schema must not use triggers, because they make FTS5 flush its pending terms for every row
+/// (docs/decisions/002-sqlite-c-api.md).
 enum Schema {
-    /// Stored in `meta`; a database of a version outside these is refused. A store begins with the least and is
-    /// migrated by the log (`Migration`).
+    /// The lowest supported version. The version is stored in `meta`, and a database outside `versionMin...version` is
+    /// refused. A new store starts at this version and is migrated by the log (`Migration`).
     static let versionMin = BaselineSchema.foundingVersion
     /// This version adds the tables of feature level 3.
     static let changesVersion: Int64 = 4
-    /// This version has an index of words in every script, and stored rows as feature level 3 writes them (`RowMigration`).
+    /// This version adds the word index for all scripts, and has all rows in the format of feature level 3
+    /// (`RowMigration.swift`).
     static let wordsVersion: Int64 = 5
-    /// The tables of feature level 4 may come while rows are still migrated, so they lead from 4 to 6 or from 5 to 7.
+    /// The tables of feature level 4 can be added while rows are still being migrated, so they take version 4 to 6, or
+    /// 5 to 7.
     static let rulesVersion: Int64 = 6
     static let rulesAndWordsVersion: Int64 = 7
-    /// Those of feature level 5 lead from 6 to 8 or from 7 to 9.
+    /// The tables of feature level 5 take version 6 to 8, or 7 to 9.
     static let keysVersion: Int64 = 8
     static let keysAndWordsVersion: Int64 = 9
-    /// Those of feature level 6 lead from 8 to 10 or from 9 to 11.
+    /// The tables of feature level 6 take version 8 to 10, or 9 to 11.
     static let modelsVersion: Int64 = 10
     static let modelsAndWordsVersion: Int64 = 11
-    /// Those of feature level 8 lead from 10 to 12 or from 11 to 13.
+    /// The tables of feature level 8 take version 10 to 12, or 11 to 13.
     static let integrityVersion: Int64 = 12
     static let integrityAndWordsVersion: Int64 = 13
     static let version = integrityAndWordsVersion
-    /// Bytes. An FTS5 leaf (4050 bytes) fills one page; twice the size measured no faster and writes more per commit.
+    /// The SQLite page size. An FTS5 leaf (4050 bytes) fills one page; twice the size measured no faster and writes
+    /// more per commit.
     static let pageBytes = 4096
 
-    /// Merging segments in eights instead of fours saves a tenth of the work of small commits, still without the pauses of
-    /// merging only at the limit of sixteen.
+    /// Sets FTS5 to merge 8 segments at a time instead of 4. This saves a tenth of the work of small commits, and still
+    /// avoids the pauses of merging only at the limit of 16.
     static func mergingSQL(_ index: String) -> String {
         "INSERT INTO \(index) (\(index), rank) VALUES ('automerge', 8)"
     }
@@ -49,17 +52,21 @@ enum Schema {
         try database.execute("COMMIT")
     }
 
-    /// Refuses a file that is not ours, or that another build or configuration made.
+    /// Refuses a file that is not a Mneme store, has an unsupported schema version, or was created with different
+    /// limits.
     static func verify(_ database: Database, options: StoreOptions) throws(StoreError) {
         func refuse(_ message: String) -> StoreError { StoreError(doing: "open \(database.path)", message: message) }
         guard try database.integer("SELECT count(*) FROM sqlite_master WHERE name = 'meta'") == 1 else {
-            throw refuse("is not a store of this program (no table meta)")
+            throw refuse("not a Mneme store (the meta table is missing)")
         }
         let found = try database.integer("SELECT schema_version FROM meta")
         guard (versionMin...version).contains(found) else {
             throw refuse(
-                "has schema version \(found), this build knows \(versionMin) to \(version): start the node with the "
-                    + "build that made this directory, or let it join anew with an empty one")
+                """
+                has schema version \(found), but this build supports \(versionMin) to \(version): start the node with \
+                the build that created this directory, or let it rejoin with an empty directory
+                """
+            )
         }
         let limits: [(name: String, column: String, value: Int64)] = [
             ("outcomeTTLSeconds", "session_ttl", options.outcomeTTLSeconds),
@@ -70,7 +77,7 @@ enum Schema {
             let stored = try database.integer("SELECT \(limit.column) FROM meta")
             guard stored == limit.value else {
                 throw refuse(
-                    "was made with \(limit.name) \(stored), not \(limit.value); every node must use the same value")
+                    "was created with \(limit.name) \(stored), not \(limit.value); every node must use the same value")
             }
         }
         guard try database.text("PRAGMA journal_mode").utf8.elementsEqual("wal".utf8) else {
@@ -84,7 +91,7 @@ struct Meta: Hashable {
     var applied: AppliedState
     /// Row number of the next new memory; never reused, so equal logs give equal row numbers.
     var nextRow: Int64
-    /// Which tables there are; raised by a migration and by nothing else.
+    /// The schema version, which determines the tables that exist. Only a migration raises it.
     var schemaVersion: Int64
 
     static let columns = "applied_index, applied_term, log_time, digest, next_row, schema_version"
@@ -103,20 +110,21 @@ struct Meta: Hashable {
             nextRow: statement.int64(4), schemaVersion: statement.int64(5))
     }
 
-    /// Whether the tables of feature level 3 are there.
+    /// Whether the tables of feature level 3, including the change stream, exist.
     var hasChanges: Bool { schemaVersion >= Schema.changesVersion }
-    /// Whether the text index has the words of every script. From `wordsVersion` on, the odd versions do.
+    /// Whether the full-text index is the word index for all scripts. From `wordsVersion` on, the odd versions have it.
     var hasWords: Bool { schemaVersion >= Schema.wordsVersion && !schemaVersion.isMultiple(of: 2) }
-    /// Whether the rules of feature level 4 are in force.
+    /// Whether the apply rules of feature level 4 (`FeatureLevel.policyEnforcement`) are in force.
     var hasRules: Bool { schemaVersion >= Schema.rulesVersion }
     var hasKeys: Bool { schemaVersion >= Schema.keysVersion }
     var hasModels: Bool { schemaVersion >= Schema.modelsVersion }
-    /// Whether the apply rules of feature level 8 are in force.
+    /// Whether the apply rules of feature level 8 (`FeatureLevel.mergeAndAuthFixes`) are in force.
     var hasIntegrityRules: Bool { schemaVersion >= Schema.integrityVersion }
-    /// Whether apply keeps what somebody was promised where v0.6.3, and the first builds with it, forget it: a life, a
-    /// condition, a policy. Earlier entries of a log have to come to the same rows as ever.
+    /// Whether the apply rules of feature level 3 are in force. They preserve TTLs, version conditions and policies in
+    /// cases where v0.6.3 and lower levels lose them (docs/state-machine.md). Earlier log entries must still replay to
+    /// the same rows.
     var keepsPromises: Bool { hasChanges }
-    /// The level of the commands that can follow.
+    /// The highest feature level whose commands can be applied with this schema.
     var featureLevel: UInt16 {
         if hasIntegrityRules { return FeatureLevel.integrity }
         if hasModels { return FeatureLevel.models }
@@ -149,13 +157,14 @@ struct Meta: Hashable {
         """
 }
 
-/// Where a store stands.
+/// The position and digest of the last entry that a store applied.
 public struct AppliedState: Hashable, Sendable {
     public var index: UInt64
     public var term: UInt64
     /// Rolling SHA-256 of everything applied (docs/decisions/006-digest.md).
     public var digest: [UInt8]
-    /// The state machine's own time: the largest command time so far, nanoseconds since 1970.
+    /// The state machine's time in nanoseconds since 1970: the agreed time or, before the first agreement, the largest
+    /// command time so far.
     public var logTimeNanoseconds: Int64
     /// The cluster configuration last applied; nil when no applied entry had one.
     public var configuration: StoredConfiguration?
@@ -171,7 +180,7 @@ public struct AppliedState: Hashable, Sendable {
     }
 }
 
-/// A cluster configuration as its log entry carried it. The store keeps it and never looks inside.
+/// A cluster configuration as encoded in its log entry. The store saves it but never decodes it.
 public struct StoredConfiguration: Hashable, Sendable {
     /// Index of the entry, from 1.
     public var index: UInt64

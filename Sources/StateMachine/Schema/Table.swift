@@ -1,11 +1,11 @@
-/// The replicated tables of feature level 2, as values: names, columns, keys.
+/// Describes a replicated table: its name, columns and key. This file lists the tables of feature level 2.
 ///
-/// Their rows may be written only through `ApplyContext.insert`, `update` and `remove`, because those tell the digest.
+/// Rows may be written only through `ApplyContext.insert`, `update` and `remove`, because those update the digest.
 struct Table: Sendable {
-    /// In the digest; never reused.
+    /// Identifies the table in the digest. Numbers are never reused.
     let number: UInt8
     let name: String
-    /// The key first.
+    /// All columns, with the key columns first.
     let columns: [String]
     let keyCount: Int
     let insertSQL: String
@@ -18,11 +18,11 @@ struct Table: Sendable {
         self.name = name
         columns = key + others
         keyCount = key.count
-        let places = (1...columns.count).map { "?\($0)" }
-        let condition = zip(key, places).map { "\($0) = \($1)" }.joined(separator: " AND ")
-        let changes = zip(columns, places).dropFirst(key.count).map { "\($0) = \($1)" }.joined(separator: ", ")
+        let placeholders = (1...columns.count).map { "?\($0)" }
+        let condition = zip(key, placeholders).map { "\($0) = \($1)" }.joined(separator: " AND ")
+        let changes = zip(columns, placeholders).dropFirst(key.count).map { "\($0) = \($1)" }.joined(separator: ", ")
         insertSQL =
-            "INSERT INTO \(name) (\(columns.joined(separator: ", "))) VALUES (\(places.joined(separator: ", ")))"
+            "INSERT INTO \(name) (\(columns.joined(separator: ", "))) VALUES (\(placeholders.joined(separator: ", ")))"
         updateSQL = "UPDATE \(name) SET \(changes) WHERE \(condition)"
         existsSQL = "SELECT 1 FROM \(name) WHERE \(condition)"
         removeSQL = "DELETE FROM \(name) WHERE \(condition)"
@@ -61,10 +61,10 @@ struct Table: Sendable {
 
     static let ofBaseline = [links, archive, standards, aliases, pending, subscriptions, deliveries, vectors]
 
-    /// The columns of its key, as SQL orders by them.
+    /// The key columns as a comma-separated list, for ORDER BY.
     var key: String { columns.prefix(keyCount).joined(separator: ", ") }
 
-    /// Keys of every replicated table there may be, for whoever compares whole stores.
+    /// The key columns of every replicated table by table name, for comparing whole stores.
     static let keys: [String: String] = {
         var keys = [
             "meta": "one", "configuration": "one", "memories": "row", "registers": "key", "sessions": "number",
@@ -76,7 +76,7 @@ struct Table: Sendable {
     }()
 }
 
-/// One column of a row on its way in.
+/// A column value to bind to a statement.
 enum Value: Hashable, Sendable {
     case null
     case integer(Int64)
@@ -87,7 +87,7 @@ enum Value: Hashable, Sendable {
     static func optional(_ text: String?) -> Value { text.map { .text($0) } ?? .null }
     static func count(_ number: Int) -> Value { .integer(Int64(number)) }
 
-    /// What `==` would not say: it calls canonically equivalent texts equal.
+    /// Compares values byte by byte. `==` would treat canonically equivalent Unicode strings as equal.
     static func haveSameBytes(_ values: [Value], _ others: [Value]) -> Bool {
         func bytes(_ values: [Value]) -> [UInt8] {
             var writer = ByteWriter(capacity: 512)

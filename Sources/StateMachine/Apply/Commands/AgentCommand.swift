@@ -1,6 +1,6 @@
 import JSON
 
-/// This command registers an agent, or refreshes its registration.
+/// Registers an agent, or refreshes its registration.
 public struct AgentCommand: CommandDefinition {
     static let number: UInt8 = 24
     static let featureLevel = FeatureLevel.baseline
@@ -8,7 +8,7 @@ public struct AgentCommand: CommandDefinition {
     public var agentID: String
     public var agentType: String
     public var capabilities: [String]
-    /// Fresh id, used only when the agent is new.
+    /// A generated id, used only if the agent is new.
     public var id: String
     public var at: String
     public init(agentID: String, agentType: String, capabilities: [String], id: String, at: String) {
@@ -59,7 +59,7 @@ extension ApplyContext {
 enum AgentRow {
     static let namespace = "_agents"
     static let tag = "agent-registration"
-    /// What a subscriber is registered as who is not known yet.
+    /// The agent type under which an unregistered subscriber is registered.
     static let typeOfSubscribers = "ai:generic"
     static func title(_ agent: String) -> String { "agent:\(agent)" }
 }

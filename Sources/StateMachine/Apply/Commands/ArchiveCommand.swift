@@ -1,4 +1,4 @@
-/// This command moves memories out of sight, by exact id.
+/// Moves memories to the archive, by exact id.
 public struct ArchiveCommand: CommandDefinition {
     static let number: UInt8 = 25
     static let featureLevel = FeatureLevel.baseline
@@ -30,7 +30,7 @@ extension ApplyContext {
     func archive(_ command: ArchiveCommand) throws(StoreError) -> Outcome {
         var archived: [String] = []
         var missing: [String] = []
-        // The proposer sees from the outcome which ids are left for its next step.
+        // The proposer determines from the outcome which ids remain for its next step.
         for id in command.ids where !isStepFull {
             guard let existing = try visibleMemory(id: id) else {
                 missing.append(id)

@@ -1,4 +1,4 @@
-/// This command asks every voter for its clock; the index of the entry names the round.
+/// Starts a round of time agreement by asking every voter for its clock. The entry's log index identifies the round.
 public struct AskTimeCommand: CommandDefinition {
     static let number: UInt8 = 50
     static let featureLevel = FeatureLevel.changes

@@ -1,4 +1,4 @@
-/// This command takes the standard of a namespace away; the memory stays.
+/// Unbinds a namespace from its standard. The standard's memory is not deleted.
 public struct ClearStandardCommand: CommandDefinition {
     static let number: UInt8 = 23
     static let featureLevel = FeatureLevel.baseline

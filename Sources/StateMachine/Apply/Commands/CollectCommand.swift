@@ -1,12 +1,14 @@
-/// This command removes memories whose expiry is before `at`, and standards whose memory is gone.
+/// Garbage-collects memories that expired before `at`. From feature level 3 on, an expired standard is made permanent
+/// instead.
 public struct CollectCommand: CommandDefinition {
     static let number: UInt8 = 28
     static let featureLevel = FeatureLevel.baseline
 
     public var at: String
-    /// Whether they go to the archive.
+    /// Whether expired memories are archived rather than deleted.
     public var archives: Bool
-    /// Memories of one command at most, so that none is slow; the proposer goes on with another command.
+    /// The maximum number of memories to process, which keeps each command short. The proposer continues with another
+    /// command.
     public var countMax: Int
     public init(at: String, archives: Bool, countMax: Int) {
         self.at = at
@@ -34,9 +36,10 @@ public struct CollectCommand: CommandDefinition {
 
 extension ApplyContext {
     func collect(_ command: CollectCommand) throws(StoreError) -> Outcome {
-        // Rows that are not migrated yet may have times that do not sort.
+        // Rows that have not been migrated yet may have timestamps that do not sort correctly.
         guard isBelievable(cutOff: command.at), nextTextIndex == nil else { return .counted(0) }
-        // In the order of the index alone: thousands may have one expiry, and none of them is read but those that go.
+        // Use only the index order. Thousands of rows may share one expiry, and only those being removed should be
+        // read.
         let expired = try rows(
             "SELECT row FROM memories WHERE expires_at < ?1 ORDER BY expires_at, row LIMIT ?2",
             [.text(command.at), .count(command.countMax)]

@@ -1,11 +1,11 @@
 import JSON
 
-/// This command replaces several memories by one.
+/// Replaces several memories with one summary.
 public struct ConsolidateCommand: CommandDefinition {
     static let number: UInt8 = 30
     static let featureLevel = FeatureLevel.baseline
 
-    /// Exact ids, each once.
+    /// The exact ids of the source memories, without duplicates.
     public var ids: [String]
     /// The new memory gets this id.
     public var id: String
@@ -14,7 +14,7 @@ public struct ConsolidateCommand: CommandDefinition {
     public var namespace: String
     public var tier: Tier
     public var source: String
-    /// Who consolidates.
+    /// The agent that requested the consolidation.
     public var agentID: String
     public var at: String
     public init(
@@ -83,7 +83,7 @@ extension ApplyContext {
         let tagsMax = meta.hasRules ? ApplyLimits.memoryTagsMax : ApplyLimits.tagsMax
         guard memory.tags.count <= tagsMax else { return .refused(.tooManyTags, detail: "\(tagsMax)") }
         for source in sources {
-            // Other stores are told of a deletion, as v0.6.3 tells it. The way back is here.
+            // Peers receive a deletion, as they do from v0.6.3. The local archive keeps the source recoverable.
             if meta.hasRules { try keepInArchive(source.memory, reason: "consolidated", at: command.at) }
             try archiveLinks(of: source.memory.id)
             try remove(source)
@@ -93,13 +93,13 @@ extension ApplyContext {
     }
 }
 
-/// What several memories become, free of the database.
+/// Builds the consolidated memory from its sources, without database access.
 enum Consolidation {
     static func memory(_ command: ConsolidateCommand, of sources: [Memory], version: UInt64) -> Memory {
         let tags = sources.flatMap(\.tags).map { Array($0.utf8) }.sorted { $0.lexicographicallyPrecedes($1) }
         var union: [[UInt8]] = []
         for tag in tags where union.last != tag { union.append(tag) }
-        // Sums of counts that are capped each cannot overflow.
+        // Each access count is capped, so the sum cannot overflow.
         let accesses = sources.reduce(0) { $0 + $1.accessCount }
         return Memory(
             id: command.id, tier: command.tier, namespace: command.namespace, title: command.title,
@@ -109,7 +109,8 @@ enum Consolidation {
             lastAccessedAt: nil, expiresAt: nil, metadata: metadata(command, of: sources), version: version)
     }
 
-    /// The sources' in the order of the ids, later keys over earlier ones, without their authors.
+    /// Merges the sources' metadata in the order of the ids; later keys win. The sources' authors move to
+    /// `consolidated_from_agents`.
     private static func metadata(_ command: ConsolidateCommand, of sources: [Memory]) -> String {
         var merged = JSONObject()
         var authors: [String] = []

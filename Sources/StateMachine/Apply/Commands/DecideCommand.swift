@@ -1,5 +1,5 @@
-/// This command approves or rejects a queued action. An approved one is carried out exactly once, by the same command;
-/// one that cannot be carried out is not marked as approved.
+/// Approves or rejects a queued action. An approved action is executed exactly once, within this command. If it cannot
+/// be executed, it stays pending.
 public struct DecideCommand: CommandDefinition {
     static let number: UInt8 = 17
     static let featureLevel = FeatureLevel.baseline
@@ -7,7 +7,7 @@ public struct DecideCommand: CommandDefinition {
     public var pendingID: String
     public var isApproval: Bool
     public var caller: String
-    /// Fresh id for what an approved action makes.
+    /// A generated id for a memory that the approved action may create.
     public var freshID: String
     public var at: String
     public init(pendingID: String, isApproval: Bool, caller: String, freshID: String, at: String) {
@@ -37,7 +37,7 @@ public struct DecideCommand: CommandDefinition {
 }
 
 extension ApplyContext {
-    /// - Parameter isTold: another store decided, and asked whoever had to be asked.
+    /// - Parameter isFromPeer: a peer made the decision and has already checked the approver.
     func decide(_ command: DecideCommand, isTold: Bool = false) throws(StoreError) -> Outcome {
         caller = command.caller
         guard
@@ -55,25 +55,25 @@ extension ApplyContext {
             return .decided(memoryID: nil, by: command.caller)
         }
         if isTold { return try approve(&row, by: command.caller, command, isTold: true) }
-        // The policy as it is now, not as it was when the action was queued.
+        // Use the current policy, not the one in force when the action was queued.
         let approver = try policy(of: waitsAtTarget(row) ? row.namespace : namespace(of: row))?.policy.approver
         if case .agent(let agent) = approver, !agent.hasSameBytes(as: command.caller) {
             return .refused(.wrongApprover, detail: agent)
         }
-        // Votes are counted without regard to case, so another spelling is nobody else.
+        // Votes are case-insensitive, so a name that differs only in case is the same agent.
         let isOwn = row.requestedBy.utf8.map(ASCIIFold.lowercased) == command.caller.utf8.map(ASCIIFold.lowercased)
         if meta.hasRules, isOwn { return .refused(.ownRequest, detail: command.caller) }
         if case .consensus(let quorum) = approver { return try vote(&row, quorum: quorum, command) }
         return try approve(&row, by: command.caller, command)
     }
 
-    /// Whether it is a copy that waits for the approver of the namespace where it goes.
+    /// Whether the action clones a memory into an ancestor namespace and waits for that namespace's approver.
     private func waitsAtTarget(_ row: PendingRow) throws(StoreError) -> Bool {
         guard meta.hasRules, case .promote(let promotion) = try row.request().command.action else { return false }
         return promotion.toNamespace.hasSameBytes(as: row.namespace)
     }
 
-    /// Finds the namespace where the memory that the action is about is now.
+    /// Returns the current namespace of the action's target memory.
     private func namespace(of row: PendingRow) throws(StoreError) -> String {
         guard meta.keepsPromises, let id = row.memoryID else { return row.namespace }
         return try memory(id: id)?.memory.namespace ?? row.namespace
@@ -86,7 +86,7 @@ extension ApplyContext {
         let voter = String(decoding: command.caller.utf8.map { ASCIIFold.lowercased($0) }, as: UTF8.self)
         var votes = PendingVotes.decode(row.approvals)
         if votes.contains(where: { $0.agentID.hasSameBytes(as: voter) }) {
-            // Fewer votes may be asked for than when the last one was given, and then nobody else need come.
+            // The quorum may have been lowered since the last vote, in which case the existing votes are enough.
             if meta.keepsPromises, votes.count >= quorum {
                 return try approve(&row, by: voter, command)
             }
@@ -103,12 +103,12 @@ extension ApplyContext {
     private func approve(
         _ row: inout PendingRow, by decider: String, _ command: DecideCommand, isTold: Bool = false
     ) throws(StoreError) -> Outcome {
-        let (queued, asked) = try row.request()
+        let (queued, requestOptions) = try row.request()
         if !isTold, let refusal = try refusal(ofWaiting: queued) { return refusal }
-        terms.replacesRank = asked.replacesRank
-        terms.setLives = asked.setLives.isEmpty ? [] : [command.freshID]
+        terms.replacesRank = requestOptions.replacesRank
+        terms.setLives = requestOptions.setLives.isEmpty ? [] : [command.freshID]
         let memoryID: String
-        // What it does, the one did who had asked for it.
+        // The action is attributed to its requester, not to the approver.
         caller = queued.caller
         if meta.keepsPromises, !isTold { try keepWhatChanged(since: row, queued.action, at: command.at) }
         switch try execute(queued.action, of: queued.caller, command, asOf: isTold ? row.requestedAt : nil) {
@@ -118,7 +118,8 @@ extension ApplyContext {
         case .versionConflict(let current):
             return .refused(.notExecuted, detail: "memory \(current.id) was changed since (version \(current.version))")
         case let outcome:
-            // Refusals come before the first change, so nothing has happened, and the action can be decided again.
+            // A command refuses before it changes anything, so the action can be decided again. This detail is stored,
+            // so the printed form of `Outcome` must not change.
             return .refused(.notExecuted, detail: "\(outcome)")
         }
         row.status = PendingRow.approved
@@ -130,8 +131,9 @@ extension ApplyContext {
         return .decided(memoryID: memoryID.isEmpty ? nil : memoryID, by: decider)
     }
 
-    /// Whoever approves late may know no more than what was asked for. What somebody wrote since goes to the archive and not
-    /// for good, and what a promotion was to keep comes back from there.
+    /// Prevents a late approval from losing data that the approver may not have seen. A memory that was written after
+    /// the request is archived before it is replaced or deleted. A memory that expired while its promotion waited is
+    /// restored.
     private func keepWhatChanged(
         since row: PendingRow, _ action: GovernedCommand.Action, at: String
     ) throws(StoreError) {
@@ -141,32 +143,32 @@ extension ApplyContext {
         case .delete(let delete) where delete.expectedVersion == nil: target = try memory(id: delete.id)?.memory
         case .delete: target = nil
         case .promote(let promote):
-            // What somebody archived on purpose stays there.
+            // Restore only an expired memory, not one that was archived deliberately.
             guard try memory(id: promote.id) == nil, let ended = try archivedRow(promote.id),
                 ended.reason.hasSameBytes(as: ArchiveEnd.expiredReason)
             else { return }
             _ = try restore(RestoreCommand(id: promote.id, at: at))
             return
         }
-        // Versions are indexes of the log, as the number of what waits is; what was imported has one below all.
+        // Versions and pending numbers are both log indexes. Imported pending actions have numbers below all versions.
         guard let target, target.version > UInt64(clamping: row.number) else { return }
         try keepInArchive(target, reason: "changed while an action waited for approval", at: at)
     }
 
-    /// A life begins when it is approved, and is as long as it was asked for.
+    /// Returns the expiry shifted by the time spent waiting, so that the requested TTL starts at approval.
     private static func expiry(of store: StoreCommand, approvedAt: String) -> String? {
-        guard let text = store.expiresAt, let expiry = Timestamp.parse(text), let asked = Timestamp.parse(store.at),
-            let approved = Timestamp.parse(approvedAt), approved > asked, expiry < .max
+        guard let text = store.expiresAt, let expiry = Timestamp.parse(text), let requested = Timestamp.parse(store.at),
+            let approved = Timestamp.parse(approvedAt), approved > requested, expiry < .max
         else { return store.expiresAt.map { Timestamp.normal($0) ?? $0 } }
-        let (moved, overflow) = expiry.addingReportingOverflow(Timestamp.difference(approved, asked))
+        let (moved, overflow) = expiry.addingReportingOverflow(Timestamp.difference(approved, requested))
         return Timestamp.text(nanoseconds: overflow ? .max : moved)
     }
 
-    /// What was queued, as of now: fresh id, this command's time.
-    /// - Parameter told: when it was asked for, if another store approved it. That store tells its memory as well, and what
-    ///   became of it since, which this must not win over.
+    /// Executes a queued action with a new id and the time of the approval.
+    /// - Parameter peerRequestTime: the time of the request, if a peer approved it. The peer also pushes the resulting
+    ///   memory and its later changes, which this write must not override.
     private func execute(
-        _ action: GovernedCommand.Action, of caller: String, _ command: DecideCommand, asOf told: String?
+        _ action: GovernedCommand.Action, of caller: String, _ command: DecideCommand, asOf peerRequestTime: String?
     ) throws(StoreError) -> Outcome {
         switch action {
         case .store(var store):
@@ -174,15 +176,17 @@ extension ApplyContext {
                 store.expiresAt = Self.expiry(of: store, approvedAt: command.at)
             }
             store.id = command.freshID
-            store.at = told ?? command.at
-            if told != nil, let standing = try memory(namespace: store.namespace, title: store.title)?.memory {
-                return .stored(id: standing.id, version: standing.version, created: false)
+            store.at = peerRequestTime ?? command.at
+            if peerRequestTime != nil, let existing = try memory(namespace: store.namespace, title: store.title)?.memory
+            {
+                return .stored(id: existing.id, version: existing.version, created: false)
             }
             if let refusal = try refusal(ofSigning: store, isSent: false) { return refusal }
             return try perform(.store(store), caller: caller)
         case .delete(let delete):
-            let isHeld = meta.keepsPromises
-            return try self.delete(DeleteCommand(id: delete.id, expectedVersion: isHeld ? delete.expectedVersion : nil))
+            let checksVersion = meta.keepsPromises
+            return try self.delete(
+                DeleteCommand(id: delete.id, expectedVersion: checksVersion ? delete.expectedVersion : nil))
         case .promote(var promote):
             promote.at = command.at
             promote.cloneID = command.freshID

@@ -1,4 +1,4 @@
-/// This command deletes one memory for good, with its links and its place as a standard.
+/// Permanently deletes one memory, together with its links and any standard bindings to it.
 public struct DeleteCommand: CommandDefinition {
     static let number: UInt8 = 4
     static let featureLevel = FeatureLevel.founding

@@ -1,9 +1,9 @@
-/// This command registers an entity, or adds aliases to one.
+/// Registers an entity, or adds aliases to an existing one.
 public struct EntityCommand: CommandDefinition {
     static let number: UInt8 = 21
     static let featureLevel = FeatureLevel.baseline
 
-    /// Fresh id, used only when the entity is new.
+    /// A generated id, used only if the entity is new.
     public var id: String
     public var name: String
     public var namespace: String
@@ -48,12 +48,12 @@ public struct EntityCommand: CommandDefinition {
 }
 
 extension ApplyContext {
-    /// Memory and aliases in one command.
+    /// Creates the entity's memory if necessary and adds its aliases, atomically.
     func registerEntity(_ command: EntityCommand) throws(StoreError) -> Outcome {
         try freeTitle(command.namespace, command.name, at: command.at)
         let existing = try memory(alike: command.namespace, command.name)?.memory
         if let existing, existing.metadataObject["kind"]?.stringValue != EntityRow.kind {
-            // What has aliases is an entity, whatever was written over its metadata.
+            // A memory with aliases is still an entity, even if its metadata was overwritten.
             guard meta.hasRules, try !aliases(of: existing.id).isEmpty else {
                 return .refused(.notAnEntity, detail: existing.id)
             }

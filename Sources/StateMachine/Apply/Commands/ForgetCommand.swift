@@ -1,11 +1,11 @@
-/// This command removes every memory that matches all given conditions.
+/// Removes every memory that matches all given conditions.
 public struct ForgetCommand: CommandDefinition {
     static let number: UInt8 = 29
     static let featureLevel = FeatureLevel.baseline
 
     public var namespace: String?
     public var tier: Tier?
-    /// Free text of which all words have to match; before feature level 4, any.
+    /// A full-text pattern. All of its words must match; below feature level 4, any one word is enough.
     public var pattern: String?
     public var archives: Bool
     public var at: String
@@ -43,32 +43,32 @@ public struct ForgetCommand: CommandDefinition {
 
 extension ApplyContext {
     func forget(_ command: ForgetCommand) throws(StoreError) -> Outcome {
-        var doomed = try matches(of: command)
-        let pageEnd = doomed.count == laterRowsMax ? doomed.last : nil
+        var targets = try matches(of: command)
+        let pageEnd = targets.count == laterRowsMax ? targets.last : nil
         if standardsCount > 0 || isGuarded || !terms.tags.isEmpty {
             let tags = Set(terms.tags.map { Array(ComposedText.of($0).utf8) })
-            for number in exchange(&doomed, with: []) {
+            for number in exchange(&targets, with: []) {
                 guard let memory = try memory(row: number)?.memory, try sees(memory),
                     tags.isSubset(of: memory.tags.map { Array(ComposedText.of($0).utf8) })
                 else { continue }
                 if try isKeptStandard(memory), memory.metadataObject["governance"] != nil { continue }
                 if isGuarded, let refusal = try verdict(onSweeping: memory, by: asker).refusal { return refusal }
-                doomed.append(number)
+                targets.append(number)
             }
         }
-        var place = removalPlace
-        for (count, number) in doomed.enumerated() where !terms.isDryRun {
-            if isStepFull { return .unfinished(count: count, place) }
+        var cursor = removalPlace
+        for (count, number) in targets.enumerated() where !terms.isDryRun {
+            if isStepFull { return .unfinished(count: count, cursor) }
             guard let row = try memory(row: number) else { continue }
-            place.row = number
+            cursor.row = number
             countRemoval(of: row.memory)
             try drop(
                 row, archives: command.archives, reason: "forget", at: command.at,
                 as: command.archives ? .archived : .deleted)
         }
-        guard let pageEnd else { return .counted(doomed.count) }
-        place.row = pageEnd
-        return .unfinished(count: doomed.count, place)
+        guard let pageEnd else { return .counted(targets.count) }
+        cursor.row = pageEnd
+        return .unfinished(count: targets.count, cursor)
     }
 
     private func matches(of command: ForgetCommand) throws(StoreError) -> [Int64] {
@@ -86,28 +86,30 @@ extension ApplyContext {
         if let tier = command.tier { require("tier =", .integer(Int64(tier.rawValue))) }
         if let tag = terms.tags.first(where: { $0.utf8.allSatisfy { ASCII.isVisible($0) && !#""\"#.utf8.contains($0) } }
         ) {
-            // This only spares reading most rows. Such a tag stands in their JSON as it is.
+            // This is only a prefilter that avoids reading most rows. Such a tag appears unescaped in the JSON column.
             values.append(.text(tag))
             conditions.append("instr(tags, ?\(values.count))")
         }
         if let pattern = command.pattern {
-            // The index has to hold what this batch wrote before: which rows match must not depend on its bounds.
+            // Flush this batch's pending text to the index first, so that the matches do not depend on batch
+            // boundaries.
             try writeText()
             values.append(.text(textQuery(pattern)))
             conditions.append("row IN (SELECT rowid FROM memories_fts WHERE memories_fts MATCH ?\(values.count))")
         }
         if let own = admission.namespaces, command.namespace == nil, !isLaterStep {
-            // All writes wait for the first step, which would otherwise read everybody's rows.
+            // The first step blocks all writes, so limit it to the key's namespaces instead of scanning every row.
             let listed = "row IN (\(own.selecting("row", from: "memories")))"
             conditions.append(command.pattern == nil ? listed : own.condition(on: "+namespace"))
-            // A bare `?` takes the number after the highest one before it.
+            // SQLite numbers a bare `?` one higher than the highest parameter before it.
             for text in own.bounds { values.append(.text(text)) }
         }
         var table = "memories"
-        if let place = terms.step?.place {
-            require("row >", .integer(place.row))
-            require("version <", .integer(Int64(clamping: place.firstIndex)))
-            // All later steps together walk the table once. Through an index each would sort all that is left.
+        if let cursor = terms.step?.place {
+            require("row >", .integer(cursor.row))
+            require("version <", .integer(Int64(clamping: cursor.firstIndex)))
+            // Without an index, the later steps together scan the table once. With one, each step would sort all
+            // remaining rows.
             table += " NOT INDEXED"
         }
         values.append(.count(laterRowsMax ?? -1))
@@ -121,7 +123,8 @@ extension ApplyContext {
         var text = pattern
         var join = FullTextQuery.Join.any
         if meta.hasRules {
-            // A search leaves out "not" and "or". In quotes they stay, so "not approved" does not take all that is.
+            // Search drops the words "not" and "or". Quoting keeps them, so that "not approved" does not match every
+            // approved memory.
             let words = pattern.unicodeScalars.split { $0.properties.isWhitespace }
             text = words.map { "\"\(String($0))\"" }.joined(separator: " ")
             join = .all

@@ -1,11 +1,12 @@
 import JSON
 
-/// This command is a write that the policy of its namespace may deny or queue. Only the state at its own index decides,
-/// so that racing requests see one order.
+/// A store, delete or promote that the namespace's policy may deny or queue for approval. The decision depends only on
+/// the state at the command's log index, so concurrent requests are evaluated in one order.
 public struct GovernedCommand: CommandDefinition {
     static let number: UInt8 = 16
     static let featureLevel = FeatureLevel.baseline
 
+    /// The write to execute if the policy allows it.
     public enum Action: Hashable, Sendable {
         case store(StoreCommand)
         case delete(DeleteCommand)
@@ -20,9 +21,9 @@ public struct GovernedCommand: CommandDefinition {
         }
     }
     public var action: Action
-    /// Who asks; a claim that nothing attests.
+    /// The calling agent's name, which this command does not authenticate.
     public var caller: String
-    /// Id of the pending action, should the write be queued.
+    /// The id that the pending action gets if the write is queued.
     public var pendingID: String
     public var at: String
     public init(action: Action, caller: String, pendingID: String, at: String) {
@@ -65,6 +66,7 @@ public struct GovernedCommand: CommandDefinition {
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome { try context.governed(self) }
 }
 
+/// The result of evaluating a policy: allow, deny with a reason, or queue for approval.
 enum Verdict: Hashable {
     case allow
     case deny(String)
@@ -76,13 +78,13 @@ extension ApplyContext {
         caller = command.caller
         let target: MemoryRow?
         let namespace: String
-        let judged: Verdict
+        let decision: Verdict
         switch command.action {
         case .store(let store):
             target = nil
             namespace = store.namespace
-            judged = try verdict(on: store, in: namespace, by: command.caller)
-            if judged == .allow || judged == .queue, let refusal = try refusal(ofSigning: store, isSent: true) {
+            decision = try verdict(on: store, in: namespace, by: command.caller)
+            if decision == .allow || decision == .queue, let refusal = try refusal(ofSigning: store, isSent: true) {
                 return refusal
             }
         case .delete(let delete):
@@ -92,13 +94,13 @@ extension ApplyContext {
             }
             target = row
             namespace = row.memory.namespace
-            judged = try verdict(onRemoving: row.memory, by: command.caller)
+            decision = try verdict(onRemoving: row.memory, by: command.caller)
         case .promote(let promote):
             guard let row = try visibleMemory(id: promote.id) else { return .notFound }
             target = row
-            (judged, namespace) = try verdict(on: promote, of: row.memory, by: command.caller)
+            (decision, namespace) = try verdict(on: promote, of: row.memory, by: command.caller)
         }
-        switch judged {
+        switch decision {
         case .allow:
             return try perform(command.action, caller: command.caller)
         case .deny(let reason):
@@ -119,11 +121,12 @@ extension ApplyContext {
         }
     }
 
-    /// Only the exact namespace's own standard counts; what is no policy allows everything.
+    /// Evaluates the key's write permission and the policy of exactly this namespace. Policies are not inherited, and a
+    /// missing or invalid policy allows everything.
     func verdict(
         _ action: ActionKind, in namespace: String, caller: String, target: Memory?
     ) throws(StoreError) -> Verdict {
-        if let objection = objection(toWritingIn: namespace) { return .deny(objection) }
+        if let reason = objection(toWritingIn: namespace) { return .deny(reason) }
         guard let (policy, standard) = try policy(of: namespace) else { return .allow }
         switch policy.level(action) {
         case .any:
@@ -132,7 +135,7 @@ extension ApplyContext {
             return try isRegistered(caller)
                 ? .allow : .deny("governance: caller '\(caller)' is not a registered agent")
         case .owner:
-            // A stored row has no owner yet: the one of the standard decides.
+            // A new memory has no owner yet, so the owner of the namespace's standard applies.
             let owned = target ?? standard
             guard let owner = MetadataFields(metadata: owned.metadata).agentID else {
                 return .deny("governance: owner-level action has no resolvable owner")
@@ -151,7 +154,7 @@ extension ApplyContext {
         else { return nil }
         do throws(GovernancePolicy.Problem) {
             var policy = try GovernancePolicy(value)
-            // Earlier levels passed over the field, and their entries have to come to the same rows.
+            // Feature levels below 5 ignored this field, and their entries must replay to the same rows.
             if !meta.hasKeys { policy.demandsSignature = false }
             return (policy, memory)
         } catch {
@@ -159,14 +162,14 @@ extension ApplyContext {
         }
     }
 
-    /// Exact case; an expired registration counts, as it is one until it is collected.
+    /// Whether the agent is registered, compared case-sensitively. An expired registration counts until it is
+    /// collected.
     func isRegistered(_ agent: String) throws(StoreError) -> Bool {
         try memory(namespace: AgentRow.namespace, title: AgentRow.title(agent)) != nil
     }
 
     private func queue(_ command: GovernedCommand, namespace: String, target: Memory?) throws(StoreError) -> Outcome {
-        // Ids are drawn at random by the nodes, so nothing but a hostile proposer repeats one; it must not stop the
-        // cluster.
+        // Nodes generate ids at random, so only a malicious proposer repeats one. That must not stop the cluster.
         let isTaken = try row("SELECT 1 FROM pending WHERE id = ?1", [.text(command.pendingID)]) { _ in true } ?? false
         if isTaken { return .idTaken(id: command.pendingID) }
         let payload: JSONObject
@@ -196,7 +199,7 @@ extension ApplyContext {
     }
 }
 
-/// What a policy can deny or queue. Raw values are part of the command encoding.
+/// The kinds of action that a policy can deny or queue. Raw values are part of the command encoding.
 public enum ActionKind: UInt8, Sendable, CaseIterable {
     case store = 1
     case delete = 2

@@ -1,5 +1,5 @@
-/// This command takes in rows as another store had them. They are merged like any store, but new ones keep their times
-/// and counts. An archive, alias or standard that exists is never overwritten.
+/// Imports rows from another store. Memories are upserted as by a store command, but new ones keep their timestamps and
+/// access counts. Existing archive rows, aliases and standards are never overwritten.
 public struct ImportCommand: CommandDefinition {
     static let number: UInt8 = 31
     static let featureLevel = FeatureLevel.baseline
@@ -43,8 +43,8 @@ public struct ImportCommand: CommandDefinition {
 }
 
 extension ApplyContext {
-    /// Each memory by itself: one that cannot be taken in is reported and the rest goes on. From feature level 3 on
-    /// `mergeRows` takes its place.
+    /// Imports each memory independently: a failure is reported and the import continues. From feature level 3 on,
+    /// `mergeRows` is used instead.
     func importRows(_ command: ImportCommand) throws(StoreError) -> Outcome {
         var report = ImportReport()
         for imported in command.memories { try take(imported.memory, &report) }
@@ -53,7 +53,7 @@ extension ApplyContext {
             count: report.counts.created, links: report.links, errors: report.errors.lines, merged: report.mergedIDs)
     }
 
-    /// What names memories, after all of them.
+    /// Imports links, aliases, archive rows and standards. Call it after importing the memories that they refer to.
     func takeWhatHangsOn(_ command: ImportCommand, _ report: inout ImportReport) throws(StoreError) {
         for link in command.links { try take(link, at: command.at, &report) }
         try takeNames(command, &report)
@@ -67,12 +67,12 @@ extension ApplyContext {
             report.errors.add("link \(link.key.sourceID) -> \(link.key.targetID): there is no memory \(id)")
             return
         }
-        // One that led to what it came from can only have been between two that are one now.
+        // A self-link can only result from two memories that were merged into one, so drop it.
         guard !link.key.sourceID.hasSameBytes(as: link.key.targetID) else { return }
         if try linkIfAbsent(link, at: at) { report.links += 1 }
     }
 
-    /// What is there already stays as it is, so that the same import twice is the same import.
+    /// Imports aliases, archive rows and standards. Existing rows stay unchanged, so that the import is idempotent.
     private func takeNames(_ command: ImportCommand, _ report: inout ImportReport) throws(StoreError) {
         for alias in command.aliases {
             var alias = alias
@@ -100,7 +100,7 @@ extension ApplyContext {
         ) { _ in true } ?? false
     }
 
-    /// - Returns: false when it is known, or the entity has as many as it may have.
+    /// - Returns: false if the alias already exists or the entity has reached its alias limit.
     func add(_ alias: ImportedAlias) throws(StoreError) -> Bool {
         guard try !hasAlias(alias) else { return false }
         let count = try row("SELECT count(*) FROM aliases WHERE entity_id = ?1", [.text(alias.entityID)]) {
@@ -113,10 +113,10 @@ extension ApplyContext {
     }
 
     private func take(_ memory: Memory, _ report: inout ImportReport) throws(StoreError) {
-        if let standing = try self.memory(namespace: memory.namespace, title: memory.title)?.memory {
+        if let existing = try self.memory(namespace: memory.namespace, title: memory.title)?.memory {
             _ = try store(StoreCommand(memory))
             report.counts.created += 1
-            if !standing.id.hasSameBytes(as: memory.id) { report.merged[Array(memory.id.utf8)] = standing.id }
+            if !existing.id.hasSameBytes(as: memory.id) { report.merged[Array(memory.id.utf8)] = existing.id }
             return
         }
         guard try self.memory(id: memory.id) == nil else {

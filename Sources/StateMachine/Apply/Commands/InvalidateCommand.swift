@@ -1,4 +1,4 @@
-/// This command says until when a link was valid.
+/// Sets the time at which a link stops being valid.
 public struct InvalidateCommand: CommandDefinition {
     static let number: UInt8 = 20
     static let featureLevel = FeatureLevel.baseline

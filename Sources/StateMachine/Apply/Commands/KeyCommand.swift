@@ -1,16 +1,18 @@
-/// Makes, replaces or revokes a key, or says whether keys are required.
+/// Creates, rotates or revokes an access key, or sets whether keys are required.
 public enum KeyCommand: CommandDefinition {
     static let number: UInt8 = 65
     static let featureLevel = FeatureLevel.keys
-    /// Keys that have ended count too, until the oldest of them has to make room.
+    /// The maximum number of keys. Expired and revoked keys count too, and the oldest of them is evicted at the limit.
     static let keysMax = 10_000
-    /// `mneme keys create` knows this refusal by its text, and then makes such a key first.
+    /// The refusal for an unsuitable first key. `mneme keys create` matches this text and then creates an admin key
+    /// first.
     public static let firstKeyText =
         "the first key has to be a secret that can make others: mneme keys create --agent NAME --may admin"
 
-    /// The first key closes the cluster, unless it comes gradually.
+    /// Adds a key. The first key makes authentication required, or optional if `isGradual` is set.
     case create(AccessKey, isGradual: Bool)
-    /// The old key lasts until the time, or is revoked if there is none. Its subscriptions go to the new one.
+    /// Replaces a key. The old key expires at the given time, or is revoked immediately if that is nil. Its
+    /// subscriptions move to the new key.
     case rotate(KeyID, to: AccessKey, oldEndNanoseconds: Int64?)
     case revoke(KeyID)
     case require(Bool)
@@ -52,7 +54,7 @@ public enum KeyCommand: CommandDefinition {
 }
 
 extension ApplyContext {
-    /// Once a key exists, a caller without one can no longer decide who is believed.
+    /// Whether the caller may change keys or signers. Once any key exists, this needs an access key or the shared key.
     var mayChangeTrust: Bool { keys.mode == .open || admission.permit != nil || isShared }
     private var isShared: Bool { admission.credential?.kind == .shared }
 
@@ -60,7 +62,8 @@ extension ApplyContext {
         guard mayChangeTrust else { return .refused(.notAdmitted, detail: "") }
         switch command {
         case .create(let key, let isGradual):
-            // A mistyped name of a certificate, or a port without TLS, would leave nobody who can get in.
+            // The first key must be an admin secret. With a certificate, a mistyped name or a port without TLS would
+            // lock out every client.
             if keys.mode == .open, !key.administersCluster || key.proof != .secret, !isShared {
                 return conflict(KeyCommand.firstKeyText)
             }
@@ -103,7 +106,8 @@ extension ApplyContext {
     private func add(_ key: AccessKey) throws(StoreError) -> Outcome? {
         if isRepeated(key) { return .counted(0) }
         if let known = keys.permits[key.id]?.key {
-            // A certificate may be given other rights, but a secret that has ended may be in anybody's hands.
+            // A certificate can be registered again with other permissions. An expired or revoked secret cannot,
+            // because it may have leaked.
             guard known.proof != .secret, !known.isLive(at: entryTime) else {
                 return conflict("key \(key.id) exists already")
             }
@@ -121,7 +125,8 @@ extension ApplyContext {
     private func retire(_ old: AccessKey, at nanoseconds: Int64?) throws(StoreError) {
         guard keys.permits[old.id] != nil else { return }
         var key = old
-        (key.endNanoseconds, key.isRevoked) = (min(old.endNanoseconds, nanoseconds ?? entryTime), nanoseconds == nil)
+        key.endNanoseconds = min(old.endNanoseconds, nanoseconds ?? entryTime)
+        key.isRevoked = nanoseconds == nil
         try keep(key, as: key.isRevoked ? "revoked" : "replaced")
         try endSubscriptionsOfEndedKeys()
     }
@@ -136,7 +141,8 @@ extension ApplyContext {
 
     private func setKeyMode(_ mode: KeyRing.Mode) throws(StoreError) {
         try put(.keyMode, [.integer(1), .integer(mode.rawValue)])
-        (keys.mode, keys.index) = (mode, index)
+        keys.mode = mode
+        keys.index = index
         try record(.key, id: "all", detail: mode == .required ? "required" : "optional")
     }
 }

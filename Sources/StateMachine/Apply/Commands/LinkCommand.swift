@@ -1,4 +1,4 @@
-/// This command links two memories from `at` on; one that is valid stays as it is.
+/// Links two memories, valid from `at`. An existing valid link stays unchanged.
 public struct LinkCommand: CommandDefinition {
     static let number: UInt8 = 18
     static let featureLevel = FeatureLevel.baseline
@@ -28,7 +28,8 @@ extension ApplyContext {
         for id in [key.sourceID, key.targetID] where try memory(id: id) == nil {
             return .refused(.memoryMissing, detail: id)
         }
-        // Other stores repeat their links, which says nothing against an end that was given here.
+        // Only a local command reopens an invalidated link. Peers resend their links, which must not undo a local
+        // invalidation.
         if origin == nil, try reopen(key, at: command.at) { return .linked(created: true) }
         return .linked(
             created: try linkIfAbsent(

@@ -1,5 +1,5 @@
-/// This command takes in the rows of a file beside what is here. Unlike `ImportCommand` it lets no text go that is not
-/// in the archive afterwards, and never counts as taken in what nobody would find.
+/// Merges the rows of an import file into the store. Unlike `ImportCommand`, it archives any text that it replaces, and
+/// does not count an expired memory as imported.
 public struct MergeRowsCommand: CommandDefinition {
     static let number: UInt8 = 56
     static let featureLevel = FeatureLevel.changes
@@ -26,7 +26,7 @@ public struct MergeRowsCommand: CommandDefinition {
 }
 
 extension ApplyContext {
-    /// - Parameter rest: what else came with these rows.
+    /// - Parameter extras: the additional rows of a full import.
     func mergeRows(_ command: MergeRowsCommand, rest: MovedRows? = nil) throws(StoreError) -> Outcome {
         var report = ImportReport()
         for imported in command.rows.memories where try admits(imported: imported.memory, &report) {
@@ -52,69 +52,73 @@ extension ApplyContext {
     ) throws(StoreError) {
         var memory = memory
         memory.namespace = try spelled(memory.namespace)
-        let namesake = try self.memory(alike: memory.namespace, memory.title)
-        var found = namesake
-        // The same memory may have got another title here since.
+        let sameTitle = try self.memory(alike: memory.namespace, memory.title)
+        var found = sameTitle
+        // The memory may have been renamed locally since the export.
         if found == nil { found = try self.memory(id: memory.id) }
         guard let row = found else { return try add(memory, rule, at: at, &report) }
-        let standing = row.memory
-        if !standing.id.hasSameBytes(as: memory.id) { report.merged[Array(memory.id.utf8)] = standing.id }
-        var merged = merge(StoreCommand(memory), into: standing)
-        if namesake == nil { (merged.namespace, merged.title) = (memory.namespace, memory.title) }
-        let isOver =
-            standing.expiresAt.map { !Timestamp.isLater($0, than: at) } ?? false
-        if isOver {
-            // It waits to be collected, and has no end to pass on.
+        let existing = row.memory
+        if !existing.id.hasSameBytes(as: memory.id) { report.merged[Array(memory.id.utf8)] = existing.id }
+        var merged = merge(StoreCommand(memory), into: existing)
+        if sameTitle == nil {
+            merged.namespace = memory.namespace
+            merged.title = memory.title
+        }
+        let hasExpired =
+            existing.expiresAt.map { !Timestamp.isLater($0, than: at) } ?? false
+        if hasExpired {
+            // The existing row has expired and awaits collection, so its expiry is not carried over.
             merged.expiresAt = merged.tier == .long && memory.tier != .long ? nil : memory.expiresAt
-        } else if merged.tier == .long, let own = standing.expiresAt, let other = memory.expiresAt {
-            // A life that somebody set on a permanent memory.
+        } else if merged.tier == .long, let own = existing.expiresAt, let other = memory.expiresAt {
+            // A long-tier memory has an expiry only if one was set explicitly. Keep the later one.
             merged.expiresAt = Timestamp.latest(own, other)
         } else {
-            // Being recalled may have made its life longer.
-            merged.expiresAt = merged.expiresAt.map { Timestamp.latest($0, standing.expiresAt) }
+            // Recalls may have extended the existing expiry.
+            merged.expiresAt = merged.expiresAt.map { Timestamp.latest($0, existing.expiresAt) }
         }
         if let end = merged.expiresAt, !Timestamp.isLater(end, than: at) {
             return report.skip(memory, "its life ended at \(end)")
         }
-        if namesake == nil, admission.permit != nil {
-            // A new title is the importer's text as well.
-            merged.metadata = Authorship.metadata(of: merged, over: standing, by: caller)
+        if sameTitle == nil, admission.permit != nil {
+            // A title change is attributed to the importer, like a content change.
+            merged.metadata = Authorship.metadata(of: merged, over: existing, by: caller)
         }
-        var same = try sealed(merged, over: standing)
-        same.updatedAt = standing.updatedAt
-        same.version = standing.version
-        if same.hasSameBytes(as: standing) {
+        var same = try sealed(merged, over: existing)
+        same.updatedAt = existing.updatedAt
+        same.version = existing.version
+        if same.hasSameBytes(as: existing) {
             report.counts.unchanged += 1
             return
         }
-        let isOlder = !isOver && Timestamp.isLater(standing.updatedAt, than: memory.updatedAt)
-        if !isOver, rule == .skip || rule == .newer && isOlder {
-            return report.skip(memory, "memory \(standing.id) is here\(isOlder ? " and newer" : "")")
+        let isOlder = !hasExpired && Timestamp.isLater(existing.updatedAt, than: memory.updatedAt)
+        if !hasExpired, rule == .skip || rule == .newer && isOlder {
+            return report.skip(memory, "memory \(existing.id) is here\(isOlder ? " and newer" : "")")
         }
-        if let objection = try objection(toImporting: merged, over: self.isOver(standing, at: at) ? nil : standing) {
-            return report.refuse(memory, objection)
+        if let reason = try objection(toImporting: merged, over: self.isOver(existing, at: at) ? nil : existing) {
+            return report.refuse(memory, reason)
         }
-        try keep(standing, reason: "replaced by an import", at: at)
+        try keep(existing, reason: "replaced by an import", at: at)
         try write(merged, over: row)
         report.counts.replaced += 1
-        report.notes.add("replaced \(ImportReport.name(standing)); what it said is in the archive under \(standing.id)")
+        report.notes.add("replaced \(ImportReport.name(existing)); what it said is in the archive under \(existing.id)")
     }
 
     private func add(
         _ memory: Memory, _ rule: ConflictRule, at: String, _ report: inout ImportReport
     ) throws(StoreError) {
-        // What is here stays, also when that is nothing.
+        // The skip rule preserves the local state, including a local deletion or archiving.
         if rule == .skip, try isBuried(memory.id) { return report.skip(memory, "it was deleted here") }
         if rule == .skip, try isArchived(memory.id) { return report.skip(memory, "it was archived here") }
         if let end = memory.expiresAt, !Timestamp.isLater(end, than: at) {
             if try !isArchived(memory.id) { try keep(memory, reason: "ttl_expired", at: at) }
             return report.skip(memory, "its life ended at \(end); it is in the archive")
         }
-        if let objection = try objection(toImporting: memory, over: nil) { return report.refuse(memory, objection) }
+        if let reason = try objection(toImporting: memory, over: nil) { return report.refuse(memory, reason) }
         var fresh = memory
         fresh.version = index
         if isFederated, try [isBuried(fresh.id), isArchived(fresh.id)].contains(true) {
-            // A peer may still have a later version than the imported one, or have archived it later.
+            // Use a newer timestamp, because a peer may have a later version of the memory or may have archived it
+            // later.
             fresh.updatedAt = later(at, than: fresh.updatedAt)
         }
         try revive(fresh.id, evenIfNotDeleted: rule != .skip)
@@ -123,14 +127,14 @@ extension ApplyContext {
         report.counts.created += 1
     }
 
-    /// In the archive, beside a memory that lives on.
+    /// Saves a copy in the archive without removing any live memory.
     private func keep(_ memory: Memory, reason: String, at: String) throws(StoreError) {
         try keepInArchive(memory, reason: reason, at: at)
     }
 }
 
 extension StoreCommand {
-    /// What stores a memory as it was elsewhere.
+    /// Creates a store command with the fields of an imported memory.
     init(_ memory: Memory) {
         self.init(
             id: memory.id, tier: memory.tier, namespace: memory.namespace, title: memory.title, content: memory.content,
@@ -139,13 +143,13 @@ extension StoreCommand {
     }
 }
 
-/// What an import does with a memory that is here already and says something else. Raw values are part of the encoding.
+/// How an import resolves a conflict with an existing memory that differs. Raw values are part of the encoding.
 public enum ConflictRule: UInt8, Sendable, CaseIterable {
-    /// The one that was changed later stays.
+    /// The more recently updated memory wins.
     case newer = 0
-    /// The row of the import stays.
+    /// The imported memory wins.
     case replace = 1
-    /// What is here stays.
+    /// The existing memory wins.
     case skip = 2
 
     public init?(name: String) {
@@ -155,32 +159,32 @@ public enum ConflictRule: UInt8, Sendable, CaseIterable {
     public var name: String { "\(self)" }
 }
 
-/// What became of the rows of an import.
+/// The result of an import.
 public struct MergeReport: Hashable, Sendable {
-    /// Memories that were not here.
+    /// Memories that did not exist before.
     public var created = 0
-    /// Memories that said something else; as they were, they are in the archive.
+    /// Existing memories that were overwritten. Their previous versions are in the archive.
     public var replaced = 0
     public var unchanged = 0
-    /// Memories of the import that are not here now; `notes` says why.
+    /// Memories that were not imported. `notes` or `errors` gives the reason.
     public var skipped = 0
-    /// Links that were not here.
+    /// Links that did not exist before.
     public var links = 0
     /// One line for each memory that was replaced or skipped.
     public var notes: [String] = []
-    /// One line for each row that could not be taken in.
+    /// One line for each row that could not be imported.
     public var errors: [String] = []
-    /// Memories that live on under the id of one that was here.
+    /// Imported memories that were merged into an existing memory with a different id.
     public var merged: [MergedID] = []
     public init() {}
 
-    /// In the order of the encoding.
+    /// The counters, in encoding order.
     static var counts: [WritableKeyPath<MergeReport, Int>] { [\.created, \.replaced, \.unchanged, \.skipped, \.links] }
 }
 
-/// What an import has come to so far.
+/// Accumulates the result of an import while it runs.
 struct ImportReport {
-    /// Lines for people, of which there may be too many.
+    /// A bounded list of human-readable messages. Messages beyond the limit are only counted.
     struct Lines {
         private var kept: [String] = []
         private var leftOut = 0
@@ -193,7 +197,7 @@ struct ImportReport {
 
     var counts = MergeReport()
     var links = 0
-    /// Imported id to the id it lives on under.
+    /// Maps an imported id to the id of the memory that it was merged into.
     var merged: [[UInt8]: String] = [:]
     var notes = Lines()
     var errors = Lines()
@@ -211,9 +215,9 @@ struct ImportReport {
         notes.add("skipped \(ImportReport.name(memory)): \(reason)")
     }
 
-    mutating func refuse(_ memory: Memory, _ objection: String) {
+    mutating func refuse(_ memory: Memory, _ reason: String) {
         counts.skipped += 1
-        errors.add("\(memory.id): \(objection)")
+        errors.add("\(memory.id): \(reason)")
     }
 
     private static let titleScalarsMax = 80

@@ -1,9 +1,10 @@
-/// This command brings the next stored rows to the feature level of the cluster.
+/// Migrates the next batch of stored rows to the format of feature level 3.
 public struct MigrateRowsCommand: CommandDefinition {
     static let number: UInt8 = 57
     static let featureLevel = FeatureLevel.changes
 
-    /// Rows of one command at most, so that none is slow; the proposer goes on with another command.
+    /// The maximum number of rows to process, which keeps each command short. The proposer continues with another
+    /// command.
     public var countMax: Int
     public init(countMax: Int) { self.countMax = countMax }
 
@@ -20,7 +21,7 @@ public struct MigrateRowsCommand: CommandDefinition {
 }
 
 extension ApplyContext {
-    /// - Returns: how much was done; 0 when nothing is left.
+    /// - Returns: the number of rows or index pages processed, or 0 when the migration is complete.
     func migrateRows(_ command: MigrateRowsCommand) throws(StoreError) -> Outcome {
         guard let next = nextTextIndex else { return .counted(try removeFormerIndex(command)) }
         let numbers = try rows(
@@ -39,7 +40,8 @@ extension ApplyContext {
             try replaceTextIndex()
             return .counted(1)
         }
-        // The former index first: what this batch changed is in the rows, and the next index takes them as they are.
+        // Flush pending text changes first. The rows already include them, and the new index is filled from the rows
+        // below.
         try writeText()
         let statement = try database.statement(
             """
@@ -55,18 +57,19 @@ extension ApplyContext {
     /// One command takes at most this many bytes of text.
     private static let textBytesMax = 1 << 20
 
-    /// - Returns: bytes of its text.
+    /// - Returns: the size of the row's indexed text in bytes.
     private func migrate(row number: Int64) throws(StoreError) -> Int {
         guard let found = try memory(row: number) else { return 0 }
-        let mended = try mendTimes(of: found)
-        try addNameKey(row: number, mended.memory)
-        try trimNames(of: mended)
+        let normalized = try mendTimes(of: found)
+        try addNameKey(row: number, normalized.memory)
+        try trimNames(of: normalized)
         return found.memory.title.utf8.count + found.memory.content.utf8.count + found.tagsText.utf8.count
     }
 
     private func replaceTextIndex() throws(StoreError) {
         try writeText()
-        // Its pages go one by one later. An index without them would be a damaged one to SQLite, so it goes at once.
+        // The old index's pages are moved aside and deleted gradually. SQLite would treat an index with missing pages
+        // as corrupt, so the index itself is dropped now.
         try database.execute("ALTER TABLE memories_fts RENAME TO memories_former")
         try database.execute("ALTER TABLE memories_former_data RENAME TO memories_former_pages")
         try database.execute("CREATE TABLE memories_former_data (id INTEGER PRIMARY KEY, block BLOB)")
@@ -77,7 +80,7 @@ extension ApplyContext {
             """)
         try database.execute("DROP TABLE memories_former")
         try database.execute("ALTER TABLE memories_next RENAME TO memories_fts")
-        // Each schema without the index of words is followed by the same one with it.
+        // Each schema version without the word index is followed by the same schema with it.
         try setSchemaVersion(meta.schemaVersion + 1)
         try findTextIndexes()
     }
@@ -99,9 +102,9 @@ extension ApplyContext {
         return pages.count
     }
 
-    /// Pages of the former index that go in the place of one row.
+    /// The number of old index pages deleted per unit of `countMax`.
     private static let pagesPerRow = 8
 
-    /// Up to this page FTS5 keeps what it needs to open an index.
+    /// The last page id of the data that FTS5 needs to open an index.
     private static let openingPageMax = 10
 }

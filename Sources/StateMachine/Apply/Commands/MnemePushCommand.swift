@@ -1,4 +1,4 @@
-/// The encoding of a push whose rows come from another Mneme store, which adds its id and its presence times.
+/// The encoding of a push from another Mneme store, which adds that store's id and its deletion and revival times.
 struct MnemePushCommand: CommandDefinition {
     static let number: UInt8 = 80
     static let featureLevel = FeatureLevel.integrity

@@ -1,21 +1,22 @@
-/// What nodes propose by themselves to carry a change of the embedding model through.
+/// A step that nodes propose automatically to carry out a change of the embedding model.
 ///
-/// Each step names its model, so one that a former leader proposed does no harm after the choice has changed.
+/// Each step names its model, so a late step from a previous leader is harmless after a different model was chosen.
 public enum ModelStepCommand: CommandDefinition {
     static let number: UInt8 = 71
     static let featureLevel = FeatureLevel.models
-    /// Tags in each list of a node.
+    /// The maximum number of model tags in each list that a node reports.
     public static let tagsMax = 32
-    /// Rows of one `drop`.
+    /// The maximum number of rows in one `drop`.
     public static let rowsMax = 512
-    /// Nodes whose word is kept. Ids are never reused, so the lowest give way.
+    /// The maximum number of nodes whose reports are stored. Node ids are never reused, so the lowest id is evicted
+    /// first.
     static let nodesMax = 256
 
-    /// A node says which models it has.
+    /// A node reports which models it has.
     case tell(node: UInt64, ModelStanding.Node)
     /// The next model becomes the current one.
     case finish(model: String)
-    /// These rows lose their vectors of a model, unless the cluster has chosen it.
+    /// Removes a model's vectors from these rows, unless it is the current or next model.
     case drop(model: String, rows: [Int64])
 
     func write(to writer: inout ByteWriter) {
@@ -76,15 +77,15 @@ public enum ModelStepCommand: CommandDefinition {
 }
 
 extension ApplyContext {
-    fileprivate func note(_ told: ModelStanding.Node, of node: UInt64) throws(StoreError) {
+    fileprivate func note(_ report: ModelStanding.Node, of node: UInt64) throws(StoreError) {
         if models.nodes[node] == nil, models.nodes.count >= ModelStepCommand.nodesMax,
             let lowest = models.nodes.keys.min()
         {
             try remove(.nodeModels, key: [.integer(Int64(bitPattern: lowest))])
             models.nodes[lowest] = nil
         }
-        let lists = [told.files, told.loaded].map { Value.text(TagsText.encode($0)) }
+        let lists = [report.files, report.loaded].map { Value.text(TagsText.encode($0)) }
         try put(.nodeModels, [.integer(Int64(bitPattern: node))] + lists)
-        models.nodes[node] = told
+        models.nodes[node] = report
     }
 }

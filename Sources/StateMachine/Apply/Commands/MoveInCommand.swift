@@ -1,5 +1,5 @@
-/// This command takes in rows as `MergeRowsCommand` does, and everything else that an export holds. What is here under
-/// the same key stays, so the same file can be imported twice.
+/// Imports a complete export: the rows of `MergeRowsCommand` plus `ExportExtras`. Existing extra rows with the same key
+/// stay unchanged, so the same file can be imported twice.
 public struct MoveInCommand: CommandDefinition {
     static let number: UInt8 = 64
     static let featureLevel = FeatureLevel.rules
@@ -24,22 +24,23 @@ public struct MoveInCommand: CommandDefinition {
 }
 
 extension ApplyContext {
-    func take(_ rest: MovedRows, with rows: ImportCommand, _ report: inout ImportReport) throws(StoreError) {
-        // Requests come before standards, so that they are judged by the policies that were here.
-        for request in rest.requests { try take(request, &report) }
-        var stewards: [MovedRows.Pair] = []
-        for pair in rest.stewards where try standard(of: pair.key) == nil { stewards.append(pair) }
+    func take(_ extras: MovedRows, with rows: ImportCommand, _ report: inout ImportReport) throws(StoreError) {
+        // Import pending actions before standards, so that they are checked against the policies that existed before
+        // the import.
+        for request in extras.requests { try take(request, &report) }
+        var setters: [MovedRows.Pair] = []
+        for pair in extras.stewards where try standard(of: pair.key) == nil { setters.append(pair) }
         try takeWhatHangsOn(rows, &report)
-        for pair in stewards where try standard(of: pair.key) != nil {
+        for pair in setters where try standard(of: pair.key) != nil {
             try put(.stewards, [.text(pair.key), .text(pair.value)])
         }
-        for life in rest.setLives {
-            guard let memory = try visibleMemory(id: report.surviving(life.key))?.memory else { continue }
-            if memory.expiresAt.hasSameBytes(as: life.value) { try noteLifeSet(memory) }
+        for expiry in extras.setLives {
+            guard let memory = try visibleMemory(id: report.surviving(expiry.key))?.memory else { continue }
+            if memory.expiresAt.hasSameBytes(as: expiry.value) { try noteLifeSet(memory) }
         }
-        for link in rest.archivedLinks { try take(link, into: .archivedLinks, at: rows.at, report) }
-        for link in rest.linkHistory { try take(link, into: .linkHistory, at: rows.at, report) }
-        for subscription in rest.subscriptions { try take(subscription, &report) }
+        for link in extras.archivedLinks { try take(link, into: .archivedLinks, at: rows.at, report) }
+        for link in extras.linkHistory { try take(link, into: .linkHistory, at: rows.at, report) }
+        for subscription in extras.subscriptions { try take(subscription, &report) }
     }
 
     private func take(_ sent: ImportedLink, into table: Table, at: String, _ report: ImportReport) throws(StoreError) {
@@ -60,7 +61,7 @@ extension ApplyContext {
         guard try row("SELECT 1 FROM pending WHERE id = ?1", [.text(command.pendingID)], { _ in true }) == nil else {
             return
         }
-        // A file can say anything, so namespaces and ids are taken from what would be carried out.
+        // The file is untrusted, so take namespaces and ids from the command that would be executed.
         var namespaces = [sent.namespace]
         var memoryID = String?.none
         switch command.action {
@@ -69,14 +70,16 @@ extension ApplyContext {
             let id = report.surviving(delete.id)
             let version = try memory(id: id)?.memory.version ?? 0
             let expected = request.isVersionCurrent.map { $0 ? version : 0 }
-            (command.action, memoryID) = (.delete(DeleteCommand(id: id, expectedVersion: expected)), id)
+            command.action = .delete(DeleteCommand(id: id, expectedVersion: expected))
+            memoryID = id
         case .promote(var promotion):
             promotion.id = report.surviving(promotion.id)
-            (command.action, memoryID) = (.promote(promotion), promotion.id)
+            command.action = .promote(promotion)
+            memoryID = promotion.id
             if let target = promotion.toNamespace { namespaces.append(target) }
         }
-        if let objection = try verdict(onBringing: command, about: memoryID, into: namespaces).objection {
-            return report.errors.add("pending action \(command.pendingID): \(objection)")
+        if let reason = try verdict(onBringing: command, about: memoryID, into: namespaces).objection {
+            return report.errors.add("pending action \(command.pendingID): \(reason)")
         }
         var bytes = ByteWriter(capacity: 512)
         command.write(to: &bytes)
@@ -91,7 +94,8 @@ extension ApplyContext {
         if row.status == PendingRow.pending { try record(.queued, id: row.id, other: row.namespace) }
     }
 
-    /// A request brings its requester and its votes along, so bringing one takes as much as changing the policy.
+    /// An imported pending action names its own requester and votes, so importing one needs the same permission as
+    /// changing the policy.
     private func verdict(
         onBringing command: GovernedCommand, about id: String?, into namespaces: [String]
     ) throws(StoreError) -> Verdict {
@@ -116,7 +120,8 @@ extension ApplyContext {
         try insert(.cursors, [.text(command.id), .integer(Change.number(index: index + 1) - 1)])
     }
 
-    /// Rows that are made here are numbered by their entry. Imported ones are older, and many come with one entry.
+    /// Returns a row number that is negative and below all existing ones. Local rows are numbered by log index, but
+    /// imported rows are older and many share one entry.
     private func numberBeforeAll(in table: Table) throws(StoreError) -> Int64 {
         min(0, try database.integer("SELECT coalesce(min(number), 0) FROM \(table.name)")) - 1
     }

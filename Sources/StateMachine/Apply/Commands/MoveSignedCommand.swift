@@ -1,13 +1,13 @@
-/// This command takes in rows as `MoveInCommand` does, with signers before them and signatures of links behind them.
-/// A file can say anything, so each signature is checked again.
+/// Imports signers, then rows as `FullImportCommand` does, then link signatures. The file is untrusted, so every
+/// signature is verified again.
 public struct MoveSignedCommand: CommandDefinition {
     static let number: UInt8 = 68
     static let featureLevel = FeatureLevel.keys
 
-    /// A revoked signer is a registration and then a revocation.
+    /// A revoked signer is represented by a registration followed by a revocation.
     public var signers: [SignerCommand]
     public var rows: MoveInCommand
-    /// These make no link, and their times mean nothing.
+    /// Signatures of existing links. They create no links, and their timestamps are ignored.
     public var links: [SignedLinkCommand]
 
     public init(signers: [SignerCommand], rows: MoveInCommand, links: [SignedLinkCommand]) {
@@ -31,7 +31,8 @@ public struct MoveSignedCommand: CommandDefinition {
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
         var errors = ImportReport.Lines()
         var refused = Set<[UInt8]>()
-        // The revocation of a refused signer must not hit the key that has its name here.
+        // If a signer's registration is refused, skip its revocation, which would revoke the local key of the same
+        // name.
         for signer in signers where !refused.contains(Array(signer.name.utf8)) {
             guard let problem = try context.take(signer: signer) else { continue }
             refused.insert(Array(signer.name.utf8))
@@ -50,27 +51,27 @@ public struct MoveSignedCommand: CommandDefinition {
 }
 
 extension ApplyContext {
-    /// - Returns: why it was not taken.
+    /// - Returns: the reason why the signer was refused, or nil on success.
     fileprivate func take(signer: SignerCommand) throws(StoreError) -> String? {
         if let known = try Signer.named(signer.name, in: database) {
             if signer.publicKey == known.publicKey || (signer.publicKey == nil && known.isRevoked) { return nil }
         }
         guard mayChangeTrust else { return "a caller without a key cannot change signers" }
-        if let objection = objection(toActingFor: MemorySignature.agent(ofSigner: signer.name)) { return objection }
+        if let reason = objection(toActingFor: MemorySignature.agent(ofSigner: signer.name)) { return reason }
         guard case .refused(_, let detail) = try signer.apply(in: self) else { return nil }
         return detail
     }
 
-    /// - Returns: why it was not taken.
+    /// - Returns: the reason why the signature was refused, or nil on success.
     fileprivate func take(signature: MemorySignature, of key: LinkKey) throws(StoreError) -> String? {
         let isLive = try has(.links, key: key.values)
-        let isKept = try has(.archivedLinks, key: key.values)
-        guard isLive || isKept, let source = try visibleEnd(key.sourceID), try visibleEnd(key.targetID) != nil
+        let isArchivedLink = try has(.archivedLinks, key: key.values)
+        guard isLive || isArchivedLink, let source = try visibleEnd(key.sourceID), try visibleEnd(key.targetID) != nil
         else { return "there is no such link" }
         if try has(.linkSignatures, key: key.values) { return nil }
         let isOwn = MemorySignature.agent(ofSigner: signature.signer).hasSameBytes(as: asker)
-        if let objection = admission.permit?.objection(to: isOwn ? .write : .admin, in: source.namespace) {
-            return objection
+        if let reason = admission.permit?.objection(to: isOwn ? .write : .admin, in: source.namespace) {
+            return reason
         }
         let message = MemorySignature.message(source: key.sourceID, target: key.targetID, relation: key.relation)
         if let problem = try problem(with: signature, of: message) { return problem }

@@ -1,25 +1,27 @@
-/// This command notes how far peers and subscribers have been told, and peers read, as the leader's sender found out.
-/// Fields left nil keep their value.
+/// Records the delivery progress of peers and webhook subscribers, and how far each peer has been pulled, as reported
+/// by the leader. Fields that are nil keep their stored value.
 public struct NotePeersCommand: CommandDefinition {
     static let number: UInt8 = 49
     static let featureLevel = FeatureLevel.changes
 
+    /// A change to the stored progress of one peer.
     public struct Note: CommandBody {
-        /// Base address of the peer; a new one is taken in.
+        /// The peer's base URL. An unknown address is added as a new peer.
         public var address: String
-        /// The peer has everything up to this change.
+        /// The peer has acknowledged all changes up to this number.
         public var acked: Int64?
-        /// Telling it failed, twice, after this change was there.
+        /// Pushing to the peer failed twice after this change was made.
         public var failed: Int64?
-        /// Where copying the whole store to it stands; empty: it is done. Only the sender understands it.
+        /// The position of a full copy to the peer, or empty when the copy is complete. It is opaque to the state
+        /// machine.
         public var copy: String?
-        /// Everything it had up to this `updated_at` has been read.
+        /// All of the peer's rows up to this `updated_at` have been pulled.
         public var pulledThrough: String?
-        /// It was told something, and did not just lack nothing.
+        /// Whether the peer accepted a push, as opposed to `acked` advancing because there was nothing to send.
         public var hasTaken: Bool
-        /// What it will not take.
+        /// Changes that the peer refused permanently.
         public var parked: [ParkedItem]
-        /// What it had refused, and needs no more.
+        /// The numbers of dead-lettered changes that the peer no longer needs.
         public var unparked: [Int64]
         public init(
             address: String, acked: Int64? = nil, failed: Int64? = nil, copy: String? = nil,
@@ -58,7 +60,7 @@ public struct NotePeersCommand: CommandDefinition {
         }
     }
     public var notes: [Note]
-    /// Addresses that are peers no more.
+    /// The addresses of peers to remove.
     public var dropped: [String]
     public var subscribers: [SubscriberNote]
     public var at: String
@@ -89,10 +91,11 @@ extension ApplyContext {
     func notePeers(_ command: NotePeersCommand) throws(StoreError) -> Outcome {
         for address in command.dropped { try drop(peer: address) }
         var count = 0
-        for note in command.notes {
-            let known = try peer(note.address)
+        for progress in command.notes {
+            let known = try peer(progress.address)
             if known == nil {
-                // Whoever has not been told for longest is no peer any more, or starts anew.
+                // At the limit, evict the peer that has been inactive the longest. If it is still configured, it starts
+                // over.
                 if peerStanding.peers.count >= ChangeLimits.peersMax, let oldest = try longestSilentPeer() {
                     try drop(peer: oldest)
                 }
@@ -100,27 +103,27 @@ extension ApplyContext {
             var peer =
                 known
                 ?? Peer(
-                    address: note.address, acked: 0, failed: 0, copy: "", pulledThrough: nil, addedAt: command.at,
+                    address: progress.address, acked: 0, failed: 0, copy: "", pulledThrough: nil, addedAt: command.at,
                     ackedAt: nil, parkedCount: 0)
-            if let acked = note.acked {
-                // A leader that was replaced meanwhile may report late: what was acknowledged stays so.
+            if let acked = progress.acked {
+                // A deposed leader may report late, so the acknowledged position never moves back.
                 peer.acked = max(peer.acked, acked)
-                if note.hasTaken { peer.ackedAt = command.at }
+                if progress.hasTaken { peer.ackedAt = command.at }
             }
-            if let failed = note.failed { peer.failed = max(peer.failed, failed) }
-            if let copy = note.copy { peer.copy = copy }
-            if let pulled = note.pulledThrough { peer.pulledThrough = pulled }
-            for item in note.parked {
+            if let failed = progress.failed { peer.failed = max(peer.failed, failed) }
+            if let copy = progress.copy { peer.copy = copy }
+            if let pulled = progress.pulledThrough { peer.pulledThrough = pulled }
+            for item in progress.parked {
                 let isNew = try park(item, of: peer.address, at: command.at, countMax: ChangeLimits.parkedMax)
                 if isNew { peer.parkedCount += 1 }
             }
-            for change in note.unparked where try isParked(change, of: peer.address) {
+            for change in progress.unparked where try isParked(change, of: peer.address) {
                 try remove(.parked, key: [.text(peer.address), .integer(change)])
                 peer.parkedCount = max(0, peer.parkedCount - 1)
             }
             if known == nil { try insert(.peers, peer.values) } else { try update(.peers, peer.values) }
             var rejected: Set<Int64> = peerStanding.peers[peer.address]?.rejected ?? []
-            if !note.parked.isEmpty || !note.unparked.isEmpty {
+            if !progress.parked.isEmpty || !progress.unparked.isEmpty {
                 rejected = try database.rejectedChanges(of: peer.address)
             }
             peerStanding.peers[peer.address] = .init(acked: peer.acked, failed: peer.failed, rejected: rejected)
@@ -146,19 +149,19 @@ extension ApplyContext {
     }
 }
 
-/// How far a subscriber has been told.
+/// A change to the stored delivery progress of one webhook subscription.
 public struct SubscriberNote: CommandBody {
-    /// This is the id of the subscription.
+    /// The subscription's id.
     public var id: String
-    /// It needs nothing up to this change any more; nil: as before.
+    /// The subscriber needs no event up to this change number. If nil, the stored cursor stays unchanged.
     public var told: Int64?
-    /// What it took since the last note.
+    /// The number of events delivered since the last update.
     public var deliveredCount: Int64
-    /// What it refused for good.
+    /// Events that the subscriber refused permanently.
     public var parked: [ParkedItem]
-    /// What it had refused, and took now.
+    /// The change numbers of dead letters that have now been delivered.
     public var taken: [Int64]
-    /// What it had refused, and is to be told once more.
+    /// The change numbers of dead letters to schedule for another delivery attempt.
     public var again: [Int64]
     public init(
         id: String, told: Int64? = nil, deliveredCount: Int64 = 0, parked: [ParkedItem] = [], taken: [Int64] = [],
@@ -198,16 +201,17 @@ private struct ChangeNumber: CommandBody {
     init(from reader: inout ByteReader) throws(CodecError) { value = try reader.signed("change") }
 }
 
-/// A change that a peer or a subscriber refused for good.
+/// A change that a peer or a webhook subscriber refused permanently. It is stored in the `parked` table.
 public struct ParkedItem: CommandBody {
-    /// How the reason begins when the answer was an error. What a peer skips counts for a quorum, as in v0.6.3.
+    /// The stored prefix of `reason` when the receiver responded with an error. Other dead letters are items that a
+    /// peer skipped, which count toward a write quorum, as in v0.6.3.
     public static let rejection = "answered "
 
     /// Number of the change.
     public var change: Int64
-    /// `ChangeKind`, by name.
+    /// The name of the change's `ChangeKind`.
     public var kind: String
-    /// What it was about.
+    /// The change's `Change.id`, usually a memory id.
     public var id: String
     public var reason: String
     public init(change: Int64, kind: String, id: String, reason: String) {

@@ -1,11 +1,11 @@
-/// This command deletes archived memories for good.
+/// Permanently deletes archived memories.
 public struct PurgeCommand: CommandDefinition {
     static let number: UInt8 = 27
     static let featureLevel = FeatureLevel.baseline
 
-    /// Only what was archived before this; nil: everything.
+    /// Purges only memories archived before this time, or all if nil.
     public var archivedBefore: String?
-    /// Memories of one command at most; nil: all, at once.
+    /// The maximum number of memories to purge in this command, or nil for no limit.
     public var countMax: Int?
     public init(archivedBefore: String?, countMax: Int? = nil) {
         self.archivedBefore = archivedBefore
@@ -42,27 +42,29 @@ extension ApplyContext {
             filter += " AND namespace = ?\(values.count)"
         }
         if let own = admission.namespaces, terms.namespace == nil, !isLaterStep {
-            // All writes wait for the first step, which would otherwise read everybody's rows. The limit is named
-            // because a bare `?` takes the number after the highest one before it.
+            // The first step blocks all writes, so limit it to the key's namespaces instead of scanning every row. `?1`
+            // is mentioned here because SQLite numbers a bare `?` one higher than the highest parameter before it.
             filter += " AND ?1 NOT NULL AND id IN (\(own.selecting("id", from: "archive")))"
             for text in own.bounds { values.append(.text(text)) }
         }
-        var place = removalPlace
+        var cursor = removalPlace
         if isLaterStep {
-            // The stream tells what was archived meanwhile. Where it no longer reaches back that far, the time does.
+            // Skip rows archived since the first step. The change stream identifies them; where it has been truncated,
+            // `archived_at` does.
             values += [
-                .text(place.id), .text(place.archivedAt), .integer(Change.number(index: min(place.firstIndex, index))),
+                .text(cursor.id), .text(cursor.archivedAt),
+                .integer(Change.number(index: min(cursor.firstIndex, index))),
             ]
             filter += " AND id > ?\(values.count - 2) AND +archived_at <= ?\(values.count - 1)"
             filter += " AND id NOT IN (SELECT id FROM changes WHERE number >= ?\(values.count)"
             filter += " AND kind <> \(ChangeKind.purged.rawValue))"
         } else if terms.step != nil {
-            place.archivedAt = try database.text("SELECT coalesce(max(archived_at), '') FROM archive")
+            cursor.archivedAt = try database.text("SELECT coalesce(max(archived_at), '') FROM archive")
         }
         let found = try rows("SELECT id FROM archive \(filter) ORDER BY id LIMIT ?1", values) { $0.text(0) }
         var ids: [String] = []
         for id in found {
-            // Only housekeeping gives a count, and the age that an operator has set goes before policies.
+            // Only the housekeeping job sets `countMax`, and the operator's retention period overrides policies.
             if isGuarded, command.countMax == nil, let memory = try archivedRow(id)?.memory {
                 guard try sees(memory) else { continue }
                 if let refusal = try keepersVerdict(.delete, in: memory.namespace, target: memory).refusal {
@@ -72,9 +74,9 @@ extension ApplyContext {
             ids.append(id)
         }
         for (count, id) in ids.enumerated() where !terms.isDryRun {
-            if isStepFull { return .unfinished(count: count, place) }
-            place.id = id
-            // The pages of its texts are freed without being written.
+            if isStepFull { return .unfinished(count: count, cursor) }
+            cursor.id = id
+            // The pages that hold the row's text are freed without being written, so the text costs nothing.
             countRemoval(of: nil)
             let namespace = try row("SELECT namespace FROM archive WHERE id = ?1", [.text(id)]) { $0.text(0) }
             try remove(.archive, key: [.text(id)])
@@ -82,7 +84,7 @@ extension ApplyContext {
             try record(.purged, id: id)
         }
         guard found.count == laterRowsMax, let pageEnd = found.last else { return .counted(ids.count) }
-        place.id = pageEnd
-        return .unfinished(count: ids.count, place)
+        cursor.id = pageEnd
+        return .unfinished(count: ids.count, cursor)
     }
 }

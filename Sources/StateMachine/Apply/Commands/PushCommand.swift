@@ -1,32 +1,34 @@
-/// This command merges what another store pushed, or this one fetched, item by item under the rules of v0.6.3. It
-/// differs from them so that nothing is lost: a deleted memory does not come back, an archived one is not live at the
-/// same time, a renamed one is renamed here too, and a decision stays decided. One item never fails the whole. What
-/// changed nothing is no change, because changes are told to further stores, which would never come to rest.
+/// Merges items that a peer pushed, or that this store pulled from it, one at a time.
+///
+/// It follows the rules of v0.6.3, with differences that prevent data loss: a deleted memory does not come back, a
+/// memory is never both archived and live, renames are applied, and a decided action stays decided. A failing item
+/// never fails the whole command. An item that changes nothing records no change, because changes are forwarded to
+/// other peers and would otherwise circulate forever.
 public struct PushCommand: CommandDefinition {
     static let number: UInt8 = 48
     static let featureLevel = FeatureLevel.changes
 
-    /// Who pushed.
+    /// The agent id of the sending store.
     public var sender: String
-    /// Under which name the sender's clock is kept here; empty: the common one.
+    /// The name under which the sender's clock is recorded, or empty for the shared default.
     public var receiver: String
-    /// Address of the peer, when this store fetched the rows itself.
+    /// The peer's address, if this store pulled the rows itself.
     public var origin: String?
     public var memories: [ImportedMemory] = []
     public var deletions: [String] = []
     public var archives: [String] = []
     public var restores: [String] = []
     public var links: [LinkKey] = []
-    /// One at most: a pending action is numbered by the index of its entry.
+    /// At most one per command, because a pending action is numbered by the index of its log entry.
     public var pending: PushedPending?
     public var decisions: [DecideCommand] = []
     public var standards: [ImportedStandard] = []
     public var clears: [String] = []
-    // What v0.6.3 has no words for, and only nodes of this program tell each other.
+    // v0.6.3 has no fields for these items, so only Mneme stores exchange them.
     public var unlinks: [LinkKey] = []
     public var invalidations: [InvalidateCommand] = []
     public var aliases: [ImportedAlias] = []
-    /// Newest `updated_at` that the sender is known to have; nil: not to be noted.
+    /// The newest `updated_at` that the sender is known to have, or nil to record nothing.
     public var clock: String?
     public var at: String
     // From feature level 8 on, between Mneme stores. These fields are encoded by `MnemePushCommand`.
@@ -88,15 +90,15 @@ public struct PushCommand: CommandDefinition {
 
 extension ApplyContext {
     func push(_ command: PushCommand) throws(StoreError) -> Outcome {
-        let teller = command.origin ?? command.storeID.map(Change.origin(ofStore:)) ?? command.sender
-        origin = teller
+        let source = command.origin ?? command.storeID.map(Change.origin(ofStore:)) ?? command.sender
+        origin = source
         defer { origin = nil }
         var report = PushReport()
         if meta.hasIntegrityRules {
             var merge = PeerMerge(command, in: self)
             report = try merge.run()
         } else {
-            try mergeByTitle(command, from: teller, &report)
+            try mergeByTitle(command, from: source, &report)
         }
         for id in command.restores { try takeRestore(id, &report) }
         for link in command.links { try takeLink(link, at: command.at, &report) }
@@ -116,41 +118,43 @@ extension ApplyContext {
         return .pushed(report)
     }
 
-    /// Counted only as changes: the answer of v0.6.3 has no place for it.
+    /// Merges unlinks, invalidations and aliases. They count only in `changed`, because the v0.6.3 response has no
+    /// fields for them.
     private func takeWhatOnlyWeTell(_ command: PushCommand, _ report: inout PushReport) throws(StoreError) {
         for key in command.unlinks where try unlink(key) { report.changed += 1 }
-        for end in command.invalidations {
-            if meta.hasRules, end.validUntil.hasSameBytes(as: LinkKey.openEnd) {
-                if try reopen(end.key, at: command.at) { report.changed += 1 }
+        for invalidation in command.invalidations {
+            if meta.hasRules, invalidation.validUntil.hasSameBytes(as: LinkKey.openEnd) {
+                if try reopen(invalidation.key, at: command.at) { report.changed += 1 }
                 continue
             }
-            guard try validUntil(end.key) != .some(end.validUntil) else { continue }
-            if case .invalidated = try invalidate(end) { report.changed += 1 }
+            guard try validUntil(invalidation.key) != .some(invalidation.validUntil) else { continue }
+            if case .invalidated = try invalidate(invalidation) { report.changed += 1 }
         }
         for alias in command.aliases where try memory(id: alias.entityID) != nil {
             if try add(alias) { report.changed += 1 }
         }
     }
 
-    // MARK: memories
+    // MARK: Memories
 
     func takeDeletionOfAbsent(_ id: String, _ report: inout PushReport) throws(StoreError) {
         report.noop += 1
-        if let end = try database.archiveEnd(id) {
-            guard end.isTold || end.isMerged && meta.hasIntegrityRules else { return }
-            // It was restored there before it was deleted, and what was deleted must not be found here.
+        if let info = try database.archiveEnd(id) {
+            guard info.isTold || info.isMerged && meta.hasIntegrityRules else { return }
+            // The peer restored the memory and then deleted it, so the archived copy must be removed here too.
             try remove(.archive, key: [.text(id)])
             try forgetPast(of: id)
             try record(.purged, id: id)
             report.changed += 1
         }
         try dropClaim(of: id)
-        // The memory itself may still be under way to us.
+        // Leave a tombstone, because the memory itself may still be in transit to this store.
         try bury(id)
     }
 
     private func takeRestore(_ id: String, _ report: inout PushReport) throws(StoreError) {
-        // As old as it was: the other store's row has the time of its restoring, and may have been changed since.
+        // Time 0 keeps the row about as old as it was. The peer's row has the time of its restore and may have changed
+        // since, so it must win.
         switch try restore(RestoreCommand(id: id, at: Timestamp.text(nanoseconds: 0))) {
         case .promoted:
             report.restored += 1
@@ -160,7 +164,7 @@ extension ApplyContext {
         }
     }
 
-    // MARK: the rest
+    // MARK: Links, pending actions and standards
 
     private func takeLink(_ key: LinkKey, at: String, _ report: inout PushReport) throws(StoreError) {
         var key = key
@@ -174,7 +178,8 @@ extension ApplyContext {
         if isNew { report.changed += 1 }
     }
 
-    /// A row that is known keeps what was decided here: v0.6.3 lets an older copy reopen it.
+    /// Merges a pending action. One that was already decided here keeps its decision, whereas v0.6.3 lets an older copy
+    /// reopen it.
     private func take(_ pushed: PushedPending, _ report: inout PushReport) throws(StoreError) {
         let request = pushed.request
         let known = try row(
@@ -183,7 +188,7 @@ extension ApplyContext {
         var command = ByteWriter(capacity: 512)
         request.write(to: &command)
         var votes = pushed.votes.map { PendingVotes.Vote(agentID: $0.agentID, approvedAt: $0.approvedAt) }
-        // Votes that were given here count as much as those given there.
+        // Keep the votes cast here in addition to those cast at the peer.
         for vote in known.map({ PendingVotes.decode($0.approvals) }) ?? []
         where !votes.contains(where: { $0.agentID.hasSameBytes(as: vote.agentID) }) {
             votes.append(vote)
@@ -193,7 +198,7 @@ extension ApplyContext {
             memoryID: pushed.memoryID, namespace: pushed.namespace, payload: pushed.payload, command: command.bytes,
             requestedBy: request.caller, requestedAt: request.at, status: pushed.status, decidedBy: pushed.decidedBy,
             decidedAt: pushed.decidedAt, approvals: PendingVotes.encode(votes))
-        // Another store's copy of a request knows nothing of its terms.
+        // A peer's copy of a request lacks its `CommandOptions`, so keep the locally stored command.
         if meta.hasRules, let known, known.action == row.action, known.payload.hasSameBytes(as: row.payload) {
             row.command = known.command
         }
@@ -209,7 +214,7 @@ extension ApplyContext {
         try record(kind, id: row.id, other: row.namespace, detail: row.status)
     }
 
-    /// Who decided is the other store's affair; whether it is still open is ours.
+    /// Applies a peer's decision if the action is still pending here. The peer is trusted to have checked the approver.
     private func takeDecision(_ decision: DecideCommand, _ report: inout PushReport) throws(StoreError) {
         switch try decide(decision, isTold: true) {
         case .decided:

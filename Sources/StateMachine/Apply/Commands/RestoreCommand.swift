@@ -1,4 +1,4 @@
-/// This command brings one archived memory back, permanent.
+/// Restores one archived memory as a permanent memory.
 public struct RestoreCommand: CommandDefinition {
     static let number: UInt8 = 26
     static let featureLevel = FeatureLevel.baseline
@@ -23,7 +23,7 @@ public struct RestoreCommand: CommandDefinition {
 }
 
 extension ApplyContext {
-    /// Back as a permanent memory; its place as a standard is gone.
+    /// Restores the memory to the long tier without an expiry. Standard bindings that it had are not restored.
     func restore(_ command: RestoreCommand) throws(StoreError) -> Outcome {
         guard var memory = try archivedRow(command.id)?.memory else { return .notFound }
         if try self.memory(id: memory.id) != nil { return .refused(.stillThere, detail: memory.id) }

@@ -1,12 +1,13 @@
-/// This command gives memories the vectors of their passages. Those of other models stay beside them.
+/// Stores one model's passage vectors for several memories. Vectors of other models are kept.
 public struct SetPassagesCommand: CommandDefinition {
     static let number: UInt8 = 69
     static let featureLevel = FeatureLevel.models
 
+    /// The passage vectors of one memory.
     public struct Item: CommandBody {
-        /// This is the id of the memory.
+        /// The memory's id.
         var id: String
-        /// The whole text that the vectors were made from.
+        /// The digest of the whole text that the vectors were computed from.
         var text: TextDigest
         var count: Int
         /// `count` vectors of 16-bit floats, one after the other.

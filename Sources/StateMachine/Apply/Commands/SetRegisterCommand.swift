@@ -1,5 +1,5 @@
-/// This command writes one register, with compare-and-set by version. A version is the log index of the write, so none
-/// is used twice.
+/// Writes one register, optionally as a compare-and-set on its version. A version is the log index of the write, so
+/// versions never repeat.
 public struct SetRegisterCommand: CommandDefinition {
     static let number: UInt8 = 6
     static let featureLevel = FeatureLevel.founding

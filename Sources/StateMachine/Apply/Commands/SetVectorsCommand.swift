@@ -1,12 +1,11 @@
-/// This command gives rows that have no vector of this model, or one of another text, the one they need.
-///
-/// From feature level 6 on, nodes propose `SetPassagesCommand` instead.
+/// Stores vectors for memories that lack an up-to-date vector of this model.
 public struct SetVectorsCommand: CommandDefinition {
     static let number: UInt8 = 35
     static let featureLevel = FeatureLevel.baseline
 
+    /// The vector of one memory.
     public struct Item: Hashable, Sendable {
-        /// This is the id of the memory.
+        /// The memory's id.
         public var id: String
         public var entry: TextVectors.Entry
         public init(id: String, entry: TextVectors.Entry) {

@@ -1,8 +1,10 @@
-/// This command tells how deliveries ended: they leave the outbox and are counted.
+/// Records the results of webhook deliveries: it removes them from the outbox and updates their subscriptions'
+/// counters.
 public struct SettleCommand: CommandDefinition {
     static let number: UInt8 = 34
     static let featureLevel = FeatureLevel.baseline
 
+    /// Whether one delivery succeeded.
     public struct Result: CommandBody {
         /// Number of the delivery.
         public var number: Int64

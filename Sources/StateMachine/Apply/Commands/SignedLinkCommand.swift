@@ -1,4 +1,5 @@
-/// Makes a link, or takes the one that is there, and keeps a signature for as long as the link is live or archived.
+/// Creates a link if it does not exist, and stores a signature for it. The signature is kept while the link is live or
+/// archived.
 public struct SignedLinkCommand: CommandDefinition {
     static let number: UInt8 = 67
     static let featureLevel = FeatureLevel.keys
@@ -46,12 +47,12 @@ extension StoreReader {
         let statement = try database.statement(
             "SELECT signer, signature FROM link_signatures WHERE source_id = ?1 AND target_id = ?2 AND relation = ?3")
         var signed = links
-        for (place, link) in links.enumerated() {
+        for (position, link) in links.enumerated() {
             defer { statement.reset() }
             try statement.bind(
                 LinkKey(sourceID: link.sourceID, targetID: link.targetID, relation: link.relation).values)
             if try statement.step() {
-                signed[place].signature = MemorySignature(signer: statement.text(0), bytes: statement.blob(1))
+                signed[position].signature = MemorySignature(signer: statement.text(0), bytes: statement.blob(1))
             }
         }
         return signed

@@ -1,5 +1,5 @@
-/// Registers or revokes the public key with which an agent signs. A name never passes to another key, because memories
-/// are attested under it.
+/// Registers or revokes an agent's public signing key. A signer name is never reassigned to another key, because
+/// memories are attested under that name.
 public struct SignerCommand: CommandDefinition {
     static let number: UInt8 = 66
     static let featureLevel = FeatureLevel.keys
@@ -7,7 +7,7 @@ public struct SignerCommand: CommandDefinition {
     static let signersOfAgentMax: Int64 = 100
 
     public var name: String
-    /// nil revokes.
+    /// The Ed25519 public key to register, or nil to revoke the signer.
     public var publicKey: [UInt8]?
 
     public init(name: String, publicKey: [UInt8]?) {
@@ -55,13 +55,16 @@ public struct SignerCommand: CommandDefinition {
     }
 }
 
+/// A registered public key that verifies the signatures of memories and links.
 public struct Signer: Hashable, Sendable {
     public var name: String
     public var publicKey: [UInt8]
     public var isRevoked: Bool
 
     init(_ statement: Statement) {
-        (name, publicKey, isRevoked) = (statement.text(0), statement.blob(1), statement.int64(2) != 0)
+        name = statement.text(0)
+        publicKey = statement.blob(1)
+        isRevoked = statement.int64(2) != 0
     }
 
     static func named(_ name: String, in database: Database) throws(StoreError) -> Signer? {
@@ -73,10 +76,12 @@ public struct Signer: Hashable, Sendable {
 }
 
 extension StoreReader {
+    /// Returns the signer with this name, even if it is revoked.
     public func signer(named name: String) throws(StoreError) -> Signer? {
         hasKeys ? try Signer.named(name, in: database) : nil
     }
 
+    /// Returns all signers, including revoked ones, ordered by name.
     public func signers() throws(StoreError) -> [Signer] {
         guard hasKeys else { return [] }
         let statement = try database.statement("SELECT name, public_key, revoked FROM signers ORDER BY name")

@@ -1,18 +1,19 @@
 import JSON
 
-/// This command binds a namespace to the memory that is its standard.
+/// Binds a namespace to its standard, the memory that holds its conventions and, optionally, its governance policy.
 public struct StandardCommand: CommandDefinition {
     static let number: UInt8 = 22
     static let featureLevel = FeatureLevel.baseline
 
     public var namespace: String
-    /// The memory; nil: the namespace's first tagged one, or a new placeholder.
+    /// The standard's memory. If nil, the namespace's first memory tagged as a standard is used, or a placeholder is
+    /// created.
     public var memoryID: String?
-    /// Fresh id for a placeholder.
+    /// A generated id, used only if a placeholder is created.
     public var placeholderID: String
-    /// nil: found by the namespace's name.
+    /// The parent namespace. If nil, it is derived from the namespace's name.
     public var parent: String?
-    /// Canonical JSON text of a policy that was validated; nil leaves the memory's policy as it is.
+    /// A validated policy as canonical JSON text, or nil to leave the memory's policy unchanged.
     public var policy: String?
     public var at: String
     public init(
@@ -51,12 +52,13 @@ public struct StandardCommand: CommandDefinition {
 }
 
 extension ApplyContext {
-    /// What a request leaves out stays as it is: the memory, the parent and the policy.
+    /// Fills in the memory, parent and policy that the request omits from the existing standard, so that they stay
+    /// unchanged.
     private func completed(_ sent: StandardCommand) throws(StoreError) -> StandardCommand {
-        guard meta.hasRules, let standing = try standard(of: sent.namespace) else { return sent }
+        guard meta.hasRules, let existing = try standard(of: sent.namespace) else { return sent }
         var command = sent
-        command.memoryID = sent.memoryID ?? standing.memoryID
-        command.parent = sent.parent ?? standing.parent
+        command.memoryID = sent.memoryID ?? existing.memoryID
+        command.parent = sent.parent ?? existing.parent
         if sent.policy == nil, let id = sent.memoryID, try memory(id: id)?.memory.metadataObject["governance"] == nil {
             command.policy = try policy(of: sent.namespace)?.policy.json.text
         }
@@ -69,7 +71,7 @@ extension ApplyContext {
         if let parent = command.parent, parent.hasSameBytes(as: command.namespace) {
             return .refused(.ownParent, detail: "")
         }
-        // Every reason to refuse comes before the first change.
+        // Check every reason to refuse before making the first change.
         let memory: Memory
         if let id = command.memoryID {
             guard let found = try self.memory(id: id)?.memory else { return .refused(.memoryMissing, detail: id) }
@@ -79,10 +81,10 @@ extension ApplyContext {
             memory = tagged
         } else {
             let placeholder = placeholder(command)
-            let standing = try self.memory(namespace: placeholder.namespace, title: placeholder.title)?.memory
-            if let standing, let refusal = refusal(ofAdopting: standing) { return refusal }
-            if let standing, let refusal = try refusal(ofMaking: standing, standardBy: command) { return refusal }
-            let metadata = standing.map {
+            let existing = try self.memory(namespace: placeholder.namespace, title: placeholder.title)?.memory
+            if let existing, let refusal = refusal(ofAdopting: existing) { return refusal }
+            if let existing, let refusal = try refusal(ofMaking: existing, standardBy: command) { return refusal }
+            let metadata = existing.map {
                 MetadataFields.keepingAgent(of: $0.metadata, in: placeholder.metadata)
             }
             if let refusal = try policyRefusal(command, over: metadata ?? placeholder.metadata) { return refusal }
@@ -103,14 +105,14 @@ extension ApplyContext {
             try removeIfPresent(.stewards, key: [.text(command.namespace)])
             if let caller { try insert(.stewards, [.text(command.namespace), .text(caller)]) }
         }
-        // The record outlives the key, so the right to read the parent is not enough.
+        // The record outlives the key, so it needs the admin permission in the parent; read permission is not enough.
         if let named = sent.parent, admission.permit?.may(.admin, in: named) ?? true {
             try recordNamedParent(named, of: command.namespace)
         }
         return .standardSet(id: memory.id, parent: parent)
     }
 
-    /// - Returns: nil when the policy fits beside what else is in the metadata.
+    /// - Returns: a refusal if adding the policy would make the metadata too large, otherwise nil.
     private func policyRefusal(_ command: StandardCommand, over metadata: String) throws(StoreError) -> Outcome? {
         guard let merged = try mergedMetadata(metadata, with: command.policy),
             merged.utf8.count > ApplyLimits.metadataBytesMax
@@ -129,10 +131,10 @@ extension ApplyContext {
         try write(memory, over: existing)
     }
 
-    /// The namespace's first live memory with the tag, in the order of lists. Looked for in the full-text index: most
-    /// namespaces have none, and their rows are not to be walked.
+    /// Returns the namespace's first live memory that is tagged as a standard, in list order. It searches the full-text
+    /// index, because most namespaces have no such memory and scanning their rows would be slow.
     private func taggedStandard(_ command: StandardCommand) throws(StoreError) -> Memory? {
-        // The index has to hold what this batch wrote before: which rows match must not depend on its bounds.
+        // Flush this batch's pending text to the index first, so that the matches do not depend on batch boundaries.
         try writeText()
         return try row(
             """
@@ -160,7 +162,7 @@ extension ApplyContext {
         do {
             policy = try JSONValue.parse(policyText)
         } catch {
-            throw StoreError(doing: "apply index \(index)", message: "its policy is no JSON: \(error)")
+            throw StoreError(doing: "apply index \(index)", message: "its policy is not valid JSON: \(error)")
         }
         var merged = MetadataFields.object(text) ?? JSONObject()
         merged["governance"] = policy

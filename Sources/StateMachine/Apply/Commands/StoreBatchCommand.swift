@@ -1,4 +1,4 @@
-/// This command stores several memories with one entry, one transaction and one outcome under its idempotency key.
+/// Stores several memories in one log entry and one transaction, with one outcome under one idempotency key.
 struct StoreBatchCommand: CommandDefinition {
     static let number: UInt8 = 2
     static let featureLevel = FeatureLevel.founding
@@ -12,11 +12,11 @@ struct StoreBatchCommand: CommandDefinition {
     }
 
     mutating func spellNamespaces(in context: ApplyContext) throws(StoreError) {
-        for place in stores.indices { try stores[place].spellNamespaces(in: context) }
+        for index in stores.indices { try stores[index].spellNamespaces(in: context) }
     }
 
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
-        // A policy holds for many memories at once as it does for one.
+        // From feature level 3 on, policies apply to batches just as they do to single stores.
         let isGoverned = context.meta.keepsPromises
         var outcomes: [Outcome] = []
         outcomes.reserveCapacity(stores.count)

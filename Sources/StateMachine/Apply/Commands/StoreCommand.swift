@@ -1,11 +1,11 @@
 import JSON
 
-/// This command stores a memory, or merges it into the one with the same title and namespace.
+/// Stores a memory, or merges it into the existing one with the same title and namespace.
 public struct StoreCommand: CommandDefinition {
     static let number: UInt8 = 1
     static let featureLevel = FeatureLevel.founding
 
-    /// Fresh id, used only when no row has this title and namespace.
+    /// A generated id, used only if no row has this title and namespace.
     public var id: String
     public var tier: Tier
     public var namespace: String
@@ -15,7 +15,7 @@ public struct StoreCommand: CommandDefinition {
     public var priority: Int
     public var confidence: Double
     public var source: String
-    /// created_at of a new row and updated_at.
+    /// The `updated_at` of the row, and also its `created_at` if it is new.
     public var at: String
     public var expiresAt: String?
     /// Canonical JSON text.
@@ -75,8 +75,9 @@ public struct StoreCommand: CommandDefinition {
 }
 
 extension ApplyContext {
-    /// A store that does not say who asks, as nodes of an earlier build propose it. Its author counts as the caller, so
-    /// that a policy holds for it too; what has to be queued is denied, as it has no id to wait under.
+    /// Applies a store that is not wrapped in a `GovernedCommand`, as in a batch or from an earlier build. The policy
+    /// still applies, to the envelope's caller or the memory's author. A store that needs approval is denied, because
+    /// it has no pending id.
     func storeUngoverned(_ command: StoreCommand) throws(StoreError) -> Outcome {
         if objection(toWritingIn: command.namespace) == nil, let refusal = try refusal(ofSigning: command, isSent: true)
         {
@@ -96,7 +97,8 @@ extension ApplyContext {
         }
     }
 
-    /// A bulk store names no author, and a policy cannot protect a memory that has none.
+    /// Sets the caller as the author if the namespace has a policy. A bulk store names no author, and a policy cannot
+    /// protect a memory without one.
     private func authored(_ sent: StoreCommand) throws(StoreError) -> StoreCommand {
         guard meta.hasRules, let caller, try policy(of: sent.namespace) != nil else { return sent }
         var command = sent
@@ -111,10 +113,10 @@ extension ApplyContext {
         var command = command
         var held = try memory(alike: command.namespace, command.title)
         if meta.hasRules, let old = held?.memory {
-            let isOver = try isOver(old, at: command.at)
-            if isOver || MessageRow.isInbox(command.namespace), try row(id: command.id) == nil {
+            let hasExpired = try isOver(old, at: command.at)
+            if hasExpired || MessageRow.isInbox(command.namespace), try row(id: command.id) == nil {
                 try freeTitle(command.namespace, command.title, at: command.at)
-                if !isOver { command = MessageRow.apart(command) }
+                if !hasExpired { command = MessageRow.apart(command) }
                 held = try memory(alike: command.namespace, command.title)
             }
         }
@@ -130,7 +132,8 @@ extension ApplyContext {
         var merged = merge(command, into: existing.memory)
         if meta.hasRules { merged.expiresAt = try end(after: command, of: existing.memory) }
         if terms.replacesRank {
-            (merged.priority, merged.confidence) = (command.priority, command.confidence)
+            merged.priority = command.priority
+            merged.confidence = command.confidence
             merged.source = existing.memory.source
         }
         try write(merged, over: existing)
@@ -151,7 +154,7 @@ extension ApplyContext {
         if meta.keepsPromises, command.expiresAt == nil, let over = existing.expiresAt,
             !Timestamp.isLater(over, than: command.at)
         {
-            // What was over already has no end to pass on: nobody would ever see what is stored now.
+            // Do not carry over an expiry that has already passed, or the new content would never be visible.
             merged.expiresAt = nil
         }
         merged.metadata = MetadataFields.keepingAgent(of: existing.metadata, in: command.metadata)
@@ -163,7 +166,7 @@ extension ApplyContext {
             let writer = caller ?? MetadataFields(metadata: command.metadata).agentID
             merged.metadata = Authorship.metadata(of: merged, over: existing, by: writer)
         }
-        // The same row again, as from a second import, is no change that others have to hear of.
+        // Writing an identical row, as a repeated import does, keeps `updated_at`, so that peers do not see a change.
         let isSame =
             merged.content.hasSameBytes(as: existing.content) && merged.source.hasSameBytes(as: existing.source)
             && merged.metadata.hasSameBytes(as: existing.metadata)
@@ -183,7 +186,7 @@ extension ApplyContext {
 }
 
 extension StoreCommand {
-    /// The row this makes when there is none yet.
+    /// Returns the memory that this command creates if the title is not in use.
     func memory(version: UInt64) -> Memory {
         Memory(
             id: id, tier: tier, namespace: namespace, title: title, content: content, tags: tags, priority: priority,

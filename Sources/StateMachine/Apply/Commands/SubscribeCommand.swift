@@ -1,4 +1,4 @@
-/// This command adds a webhook subscription.
+/// Adds a webhook subscription.
 public struct SubscribeCommand: CommandDefinition {
     static let number: UInt8 = 32
     static let featureLevel = FeatureLevel.baseline
@@ -7,12 +7,12 @@ public struct SubscribeCommand: CommandDefinition {
     public var url: String
     /// `*`, or names separated by commas.
     public var events: String
-    /// SHA-256 of the secret; empty: none.
+    /// The SHA-256 of the secret, or empty if there is no secret.
     public var secretHash: [UInt8]
     public var namespaceFilter: String?
     public var agentFilter: String?
     public var caller: String
-    /// Fresh id for the registration of a caller who is not registered yet.
+    /// A generated id, used only if the caller has to be registered as an agent first.
     public var agentRowID: String
     public var at: String
     public init(
@@ -71,7 +71,7 @@ extension ApplyContext {
         let counts = try rows("SELECT created_by, count(*) FROM subscriptions GROUP BY 1", []) {
             (owner: $0.text(0), count: Int($0.int64(1)))
         }
-        // Callers without a name have one share together.
+        // Anonymous callers share a single quota.
         let isNamed = Authorship.isName(agent)
         let own = counts.filter { isNamed ? Authorship.isSame($0.owner, agent) : !Authorship.isName($0.owner) }
         let held = own.reduce(0) { $0 + $1.count }
@@ -79,7 +79,7 @@ extension ApplyContext {
         return held == total ? "\(held)" : "\(held) for this agent"
     }
 
-    /// The caller's registration and the subscription in one command.
+    /// Registers the caller if necessary and adds the subscription, atomically.
     func subscribe(_ command: SubscribeCommand) throws(StoreError) -> Outcome {
         if try subscription(id: command.id) != nil { return .idTaken(id: command.id) }
         if let limit = try reachedSubscriptionLimit(of: command.caller) {
@@ -95,7 +95,7 @@ extension ApplyContext {
         try insert(.subscriptions, Subscription(command, number: Int64(bitPattern: index)).values)
         subscriptionsCount += 1
         try tieToKey(subscription: command.id)
-        // What happened before is not told; what this very entry did neither.
+        // Start the cursor after this entry, so that neither earlier changes nor this entry's own are delivered.
         let now = Change.number(index: index + 1) - 1
         if changeCounters != nil { try insert(.cursors, [.text(command.id), .integer(now)]) }
         return .promoted(id: command.id)

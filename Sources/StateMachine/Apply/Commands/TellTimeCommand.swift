@@ -1,10 +1,10 @@
-/// This command tells what one voter's clock shows.
+/// Reports one voter's clock reading for a round of time agreement.
 public struct TellTimeCommand: CommandDefinition {
     static let number: UInt8 = 51
     static let featureLevel = FeatureLevel.changes
 
     public var node: UInt64
-    /// Index of the entry that asked.
+    /// The log index of the `RequestTimeCommand` that started the round.
     public var round: UInt64
     /// Nanoseconds since 1970 UTC.
     public var nanoseconds: Int64
@@ -30,14 +30,15 @@ public struct TellTimeCommand: CommandDefinition {
 
 extension ApplyContext {
     func tellTime(_ command: TellTimeCommand) throws(StoreError) -> Outcome {
-        let answer = AgreedTime.Answer(node: command.node, nanoseconds: command.nanoseconds)
+        let reading = AgreedTime.Answer(node: command.node, nanoseconds: command.nanoseconds)
         let isFirst = agreedTime.agreedRound == 0
-        guard agreedTime.tell(answer, round: command.round) else { return .counted(0) }
+        guard agreedTime.tell(reading, round: command.round) else { return .counted(0) }
         if agreedTime.agreedRound == command.round {
-            // Also backwards: an earlier build may have taken a wrong clock's word for it.
+            // The store's time may also move back, because an earlier build may have trusted a wrong clock.
             let earlier = logTime
             logTime = agreedTime.nanoseconds
-            // Until now any clock moved the store's time, so nothing is known of anybody's age.
+            // Before the first agreement any clock could move the store's time, so the ages of all stored outcomes are
+            // unknown.
             try restampOutcomes(from: isFirst ? .min : earlier)
             if meta.hasIntegrityRules, Timestamp.difference(earlier, logTime) > AgreedTime.aheadNanosecondsMax {
                 try reinstateUnexpired()
@@ -47,8 +48,8 @@ extension ApplyContext {
         return .counted(1)
     }
 
-    /// The agreed time has gone back, so it was wrong. Memories that were collected by it and have not expired are live
-    /// again, unless their id or title has been used since.
+    /// Restores memories that were collected under a wrong time and have not really expired, unless their id or title
+    /// has been reused. It runs when the agreed time moves back, which shows that the previous time was wrong.
     private func reinstateUnexpired() throws(StoreError) {
         let now = Timestamp.text(nanoseconds: logTime)
         let ids = try rows(

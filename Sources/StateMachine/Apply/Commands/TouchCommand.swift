@@ -1,13 +1,14 @@
-/// This command does the bookkeeping of recall: access counts, expiry, promotion and priority. It never writes the
-/// full-text index. From feature level 8 on, its envelope names the caller and the credential of the recall.
+/// Records that memories were recalled: it updates access counts, extends TTLs, and may promote a memory or raise its
+/// priority. It never writes the full-text index. From feature level 8 on, its envelope carries the caller and
+/// credential of the recall.
 public struct TouchCommand: CommandDefinition {
     static let number: UInt8 = 5
     static let featureLevel = FeatureLevel.founding
 
-    /// In rank order; an id may occur more than once (recalled more than once).
+    /// The recalled ids in rank order. An id occurs once for each time that it was recalled.
     public var ids: [String]
     public var at: String
-    /// Nanoseconds since 1970 of `at`, from which the new expiries are computed.
+    /// `at` in nanoseconds since 1970, from which the new expiries are computed.
     public var atNanoseconds: Int64
     public var shortStepSeconds: Int64
     public var midStepSeconds: Int64
@@ -56,17 +57,19 @@ extension ApplyContext {
             if promotedOrRaised, try !mayPromoteByRecall(id) { (after, promotedOrRaised) = touched(mayPromote: false) }
             let old = before.columns
             if !after.expiresAt.hasSameBytes(as: old.expiresAt), try isLifeSet(id: id, end: old.expiresAt) {
-                (after.tier, after.expiresAt, after.updatedAt) = (old.tier, old.expiresAt, old.updatedAt)
+                after.tier = old.tier
+                after.expiresAt = old.expiresAt
+                after.updatedAt = old.updatedAt
             }
             if after.tier != before.columns.tier { try recordPromotion(id, &after, over: before.columns) }
             try write(after, row: before.row, whole: promotedOrRaised)
             try digest.memoryTouched(row: before.row, after)
-            let standing = RowStanding(
+            let scoreBound = RowStanding(
                 priority: after.priority, accessCount: after.accessCount, confidence: before.confidence,
                 updatedAt: after.updatedAt)
             changes.append(
                 .touched(
-                    row: before.row, tier: after.tier, expiresAt: after.expiresAt, version: after.version, standing))
+                    row: before.row, tier: after.tier, expiresAt: after.expiresAt, version: after.version, scoreBound))
             count += 1
         }
         return .touched(count: count)
@@ -75,13 +78,13 @@ extension ApplyContext {
     /// A recall raises tier and priority only if its caller could promote the memory without approval.
     private func mayPromoteByRecall(_ id: String) throws(StoreError) -> Bool {
         guard meta.hasIntegrityRules else { return true }
-        // A touch that was queued below this level has no credential, so nothing is known of its caller's rights.
+        // A touch queued below feature level 8 has no credential, so its caller's permissions are unknown.
         if admission.credential == nil, keys.mode == .required { return false }
         guard isGuarded, let memory = try memory(id: id)?.memory else { return true }
         return try verdict(onEffect: .promote, on: memory, by: asker) == .allow
     }
 
-    /// A promotion is the only part of the bookkeeping that others are told of.
+    /// Records a promotion in the change stream. It is the only effect of a touch that peers are notified of.
     private func recordPromotion(
         _ id: String, _ after: inout TouchedColumns, over before: TouchedColumns
     ) throws(StoreError) {
@@ -132,7 +135,8 @@ struct TouchedColumns: Hashable {
     var expiresAt: String?
 }
 
-/// The rule, free of the database.
+/// Computes the effect of a recall on one row (access count, TTL extension, promotion, priority), without database
+/// access.
 enum TouchRule {
     static let accessCountMax: Int64 = 1_000_000
     static let promotionAccessCount: Int64 = 5
@@ -140,12 +144,11 @@ enum TouchRule {
     static let priorityMax: Int64 = 10
 
     /// - Parameters:
-    ///   - row: before; its `lastAccessedAt` is not looked at.
-    ///   - shortExpiry: `at` plus the short step. It is assigned, also when that is earlier than the present expiry.
-    ///   - midExpiry: `at` plus the mid step.
-    ///   - keepsPromises: being recalled never shortens a life, nor is a promotion a change that writers care about.
-    ///   - mayPromote: false leaves tier and priority as they are.
-    /// - Returns: the row after, and whether more than count, access time and expiry changed.
+    ///   - row: the row before the recall. Its `lastAccessedAt` is ignored.
+    ///   - shortExpiry: `at` plus the short tier's step. Below feature level 3 it replaces even a later expiry.
+    ///   - midExpiry: `at` plus the mid tier's step.
+    ///   - hasLevel3Rules: a recall never shortens a TTL, and a promotion does not change the version.
+    /// - Returns: the updated row, and whether its tier or priority changed.
     static func touched(
         _ row: TouchedColumns, at: String, shortExpiry: String, midExpiry: String, index: UInt64,
         keepsPromises: Bool = false, mayPromote: Bool = true

@@ -1,4 +1,4 @@
-/// This command removes every link from one memory to another, or the one whose relation its terms name.
+/// Removes all links from one memory to another, or only the link with the relation in `CommandOptions.relation`.
 public struct UnlinkCommand: CommandDefinition {
     static let number: UInt8 = 19
     static let featureLevel = FeatureLevel.baseline

@@ -1,4 +1,4 @@
-/// This command removes one subscription: by id, or the newest of an owner for a namespace.
+/// Removes one subscription: the one with the given id, or else the owner's newest for the namespace.
 public struct UnsubscribeCommand: CommandDefinition {
     static let number: UInt8 = 33
     static let featureLevel = FeatureLevel.baseline

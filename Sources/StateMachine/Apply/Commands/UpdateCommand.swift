@@ -1,4 +1,4 @@
-/// This command changes fields of one memory. Fields left nil keep their value. The id is exact, because the proposer
+/// Changes fields of one memory. Fields that are nil keep their value. The id must be exact, because the proposer
 /// resolves prefixes.
 public struct UpdateCommand: CommandDefinition {
     static let number: UInt8 = 3
@@ -14,9 +14,9 @@ public struct UpdateCommand: CommandDefinition {
     public var confidence: Double?
     public var expiresAt: String?
     public var metadata: String?
-    /// This becomes `updated_at`.
+    /// The new `updated_at`.
     public var at: String
-    /// Refuse unless the row has exactly this version.
+    /// If set, the update is refused unless the row has exactly this version.
     public var expectedVersion: UInt64?
     public init(
         id: String, title: String? = nil, content: String? = nil, tier: Tier? = nil, namespace: String? = nil,
@@ -92,7 +92,7 @@ extension ApplyContext {
         if let owner = try owner(namespace: updated.namespace, title: updated.title), owner.row != existing.row {
             return .titleTaken(title: updated.title, namespace: updated.namespace, ownerID: owner.id)
         }
-        // Two that looked alike before may go on side by side.
+        // Check Unicode-equivalent titles only on a rename, because two such memories that already exist may coexist.
         if command.title != nil || command.namespace != nil,
             let other = try memory(alike: updated.namespace, updated.title), other.row != existing.row
         {
@@ -104,9 +104,9 @@ extension ApplyContext {
         updated.priority = command.priority ?? updated.priority
         updated.confidence = command.confidence ?? updated.confidence
         if let tier = command.tier { updated.tier = Tier.raised(from: updated.tier, to: tier) }
-        // A client that sends a memory back as it read it has chosen no end.
         let signature = meta.hasKeys ? command.signature : nil
         if let refusal = try sign(&updated, with: signature?.value, over: existing.memory) { return refusal }
+        // A client that sends back the expiry that it read has not set an explicit expiry.
         var isEcho = meta.hasRules && command.expiresAt.hasSameBytes(as: updated.expiresAt)
         if isEcho { isEcho = try !isLifeSet(id: updated.id, end: updated.expiresAt) }
         if let expiry = command.expiresAt, !isEcho {
@@ -128,7 +128,8 @@ extension ApplyContext {
         return .updated(updated)
     }
 
-    /// Where a memory is moved to, it is stored. Nobody waits for an update, so what would need approval there is refused.
+    /// Checks a move to another namespace as a store there. An update cannot be queued, so a move that needs approval
+    /// is denied.
     private func refusal(ofMoving memory: Memory, to namespace: String) throws(StoreError) -> Outcome? {
         guard meta.keepsPromises, standardsCount > 0,
             !namespace.hasSameBytes(as: memory.namespace)
@@ -151,11 +152,11 @@ extension ApplyContext {
 }
 
 extension Tier {
-    /// Tier after an update: long never falls, mid does not fall to short; a refused fall is silent.
-    static func raised(from current: Tier, to asked: Tier) -> Tier {
-        switch (current, asked) {
+    /// Returns the tier after an update. Tiers are never lowered, and a request to lower one is silently ignored.
+    static func raised(from current: Tier, to requested: Tier) -> Tier {
+        switch (current, requested) {
         case (.long, _), (.mid, .short): current
-        case (.mid, .mid), (.mid, .long), (.short, _): asked
+        case (.mid, .mid), (.mid, .long), (.short, _): requested
         }
     }
 }

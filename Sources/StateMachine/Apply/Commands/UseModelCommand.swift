@@ -1,18 +1,18 @@
-/// Begins the change to another embedding model. The one before answers until `ModelStepCommand.finish`.
+/// Starts a change to another embedding model. The previous model stays in use until `ModelStepCommand.finish`.
 ///
-/// It replaces a change that is under way, and naming the current model calls that change off.
+/// It supersedes a change that is in progress. Naming the current model cancels that change.
 public struct UseModelCommand: CommandDefinition {
     static let number: UInt8 = 70
     static let featureLevel = FeatureLevel.models
 
-    /// This is the tag of the model.
+    /// The model's tag.
     public var model: String
     public init(model: String) { self.model = model }
 
     func write(to writer: inout ByteWriter) { writer.text(model) }
     init(from reader: inout ByteReader) throws(CodecError) { model = try reader.modelTag() }
 
-    /// - Returns: a count of 1 while the change is under way, and of 0 if the cluster uses this model already.
+    /// - Returns: a count of 1 if a change is now in progress, or 0 if the cluster already uses this model.
     func apply(in context: ApplyContext) throws(StoreError) -> Outcome {
         let isCurrent = context.models.current?.hasSameBytes(as: model) == true
         context.models.next = isCurrent ? nil : model

@@ -1,7 +1,7 @@
-/// Decides what a peer's row does to this store. Apply carries the decision out, and catch-up uses it to keep rows that
-/// change nothing out of the log.
+/// Decides how a peer's row affects this store. Apply executes the decision, and catch-up uses it to keep no-op rows
+/// out of the log.
 ///
-/// The id is looked at before the title: an id that is deleted, archived or live here never stands for another memory.
+/// The id is checked before the title: an id that is deleted, archived or live here never refers to another memory.
 struct MergePlanner {
     enum Step {
         case ignore
@@ -12,7 +12,7 @@ struct MergePlanner {
         case rejectArchived(ArchiveEnd)
         /// The id is archived here, and the row is newer only because a peer copied another memory's version into it.
         case rejectArchivedCopy(ArchiveEnd)
-        /// The row has a title that the memory has since left.
+        /// The row has a title that the memory has since been renamed from.
         case rejectOutdatedTitle
         /// The row is a newer version of this memory, or gives it another title.
         case update(MemoryRow)
@@ -22,7 +22,8 @@ struct MergePlanner {
         case awaitTitle(takesText: Bool)
         /// The id is not live here, and this memory holds its title.
         case mergeInto(MemoryRow)
-        /// The row is newer than this memory only because a peer copied another version or time into it.
+        /// The row is newer than this memory only because a peer copied another version or time into it, so the local
+        /// version wins.
         case overrule(MemoryRow)
     }
 
@@ -43,9 +44,9 @@ struct MergePlanner {
             return try step(for: incoming, live: live, holder: holder?.memory)
         }
         if try database.hasTombstone(incoming.id) { return .rejectDeleted }
-        if let end = try database.archiveEnd(incoming.id), !end.isMerged {
-            if try isProvenCopy(incoming) { return .rejectArchivedCopy(end) }
-            if !Timestamp.isLater(incoming.updatedAt, than: end.time) { return .rejectArchived(end) }
+        if let info = try database.archiveEnd(incoming.id), !info.isMerged {
+            if try isProvenCopy(incoming) { return .rejectArchivedCopy(info) }
+            if !Timestamp.isLater(incoming.updatedAt, than: info.time) { return .rejectArchived(info) }
         }
         if let claim = try database.claim(of: incoming.id) {
             // A client's write under another id counts however old it is, as in v0.6.3.
@@ -116,7 +117,8 @@ struct MergePlanner {
         try database.versionOwner(memory.versionFingerprint).map { !$0.id.hasSameBytes(as: memory.id) } ?? false
     }
 
-    /// Whether another id certainly wrote this version, so that even an older row of this id is the better one.
+    /// Whether this version was certainly written under another id, in which case even an older row of this id is
+    /// preferred.
     private func holdsCopy(_ memory: Memory) throws(StoreError) -> Bool {
         if try isProvenCopy(memory) { return true }
         var rivals = try database.claims(onTitleOf: memory)
@@ -130,7 +132,8 @@ struct MergePlanner {
         return owner.isFirstHand && owner.id.hasSameBytes(as: memory.id)
     }
 
-    /// Whether the row is the version that was restored, dated by a v0.6.3 node after a write that followed the restore.
+    /// Whether the row is an old restored version that a v0.6.3 node timestamped after a write that followed the
+    /// restore.
     private func isLateRestore(_ incoming: Memory, of live: Memory) throws(StoreError) -> Bool {
         guard !isFirstHand, let restored = Timestamp.parse(incoming.updatedAt),
             let edited = Timestamp.parse(live.updatedAt),
@@ -163,19 +166,19 @@ extension Database {
 }
 
 extension StoreReader {
-    /// Those of a peer's rows that would change something here, or show that the peer needs a correction.
-    /// - Parameter now: the reader's time as text.
+    /// Returns the peer's rows that would change this store, or that show that the peer needs a correction.
+    /// - Parameter now: the reader's current time as RFC 3339 text.
     public func news(among memories: [Memory], now: String) throws(StoreError) -> [Memory] {
         guard hasChanges else { return memories }
         let planner = MergePlanner(database: database, now: now)
-        var news: [Memory] = []
+        var relevant: [Memory] = []
         for incoming in memories {
             switch try planner.step(for: incoming) {
             case .ignore: continue
-            case .rejectArchived(let end) where !end.isToldAgain: continue
-            default: news.append(incoming)
+            case .rejectArchived(let info) where !info.isToldAgain: continue
+            default: relevant.append(incoming)
             }
         }
-        return news
+        return relevant
     }
 }

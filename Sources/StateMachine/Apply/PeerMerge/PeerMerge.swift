@@ -6,11 +6,11 @@ struct PeerMerge {
     private let context: ApplyContext
     private let command: PushCommand
     private var database: Database { context.database }
-    /// Memories whose titles were freed, and whose claims have not been looked at since.
+    /// Memories whose titles were freed, and whose claims have not been processed yet.
     private var freedTitles: [Memory] = []
     /// Ids whose rename had to wait in this command.
     private var waiting: [String] = []
-    /// Those of their rows whose text was written for their id.
+    /// The rows of waiting renames whose text is known to have been written for their own id.
     private var waitingTexts: [Memory] = []
     private var report = PushReport()
 
@@ -19,9 +19,9 @@ struct PeerMerge {
         self.command = command
     }
 
-    /// The peer has the rows at this moment. A pushed row may be long outdated at its sender.
+    /// Whether the rows were pulled, so that the peer has them now. A pushed row may be long outdated at its sender.
     private var isFetched: Bool { command.origin != nil }
-    /// A v0.6.3 node pushes only what its own clients wrote.
+    /// Whether a v0.6.3 node pushed the rows. Such a node pushes only rows that its own clients wrote.
     private var isFirstHand: Bool { !isFetched && command.storeID == nil }
 
     mutating func run() throws(StoreError) -> PushReport {
@@ -41,7 +41,8 @@ struct PeerMerge {
             case .rejectDeleted, .rejectArchived, .rejectArchivedCopy: report.noop += 1
             default: report.applied += 1
             }
-            // A later row of the page can show that the version here is a copy, and this title the right one.
+            // Defer this row: a later row of the page may show that the local version is a copy and this title is
+            // correct.
             if case .rejectOutdatedTitle = step { outdated.append(row) } else { try carryOut(step, row) }
         }
         for row in outdated { try carryOut(planner.step(for: row), row) }
@@ -76,8 +77,8 @@ struct PeerMerge {
             try write(memory, over: live, origin: Change.correction)
             try resendState(.stored, incoming)
         case .rejectDeleted: try resendState(.deleted, incoming)
-        case .rejectArchived(let end): if isFetched, end.isToldAgain { try resendState(.archived, incoming) }
-        case .rejectArchivedCopy(let end): try withdraw(copy: incoming, end)
+        case .rejectArchived(let info): if isFetched, info.isToldAgain { try resendState(.archived, incoming) }
+        case .rejectArchivedCopy(let info): try withdraw(copy: incoming, info)
         case .rejectOutdatedTitle: if isFetched { try resendState(.stored, incoming) }
         }
     }
@@ -87,7 +88,7 @@ struct PeerMerge {
         try unmerge(incoming.id)
         var memory = incoming.versioned(context.index)
         if let claim, claim.isNewer(than: incoming) {
-            // The claim was a copy, which peers may still have. They accept only a later row.
+            // The claim was a copy, which peers may still have. They accept only a newer row, so advance the timestamp.
             memory.updatedAt = context.later(incoming.updatedAt, than: claim.updatedAt)
             try context.putClaim(incoming)
         }
@@ -106,8 +107,9 @@ struct PeerMerge {
         try show(PushMerge.replacing(base, by: offered, isExact: command.storeID != nil), over: live)
     }
 
-    /// Shows the text of a rename that still waits. It is dated just after the text that it replaces, so that it overrides
-    /// no other version at a peer. That text goes to the archive, since the row may be a copy of another memory's.
+    /// Applies the text of a rename that is still waiting for its title. The text is timestamped just after the one it
+    /// replaces, so that it overrides no other version at a peer. The replaced text is archived, since the row may be a
+    /// copy of another memory.
     private mutating func showText(ofWaiting claim: Memory) throws(StoreError) {
         guard let live = try context.memory(id: claim.id) else { return }
         let shown = live.memory
@@ -138,8 +140,9 @@ struct PeerMerge {
         try write(merged, over: live)
     }
 
-    /// A copy can arrive before its original, and then looks like a rename together with an edit.
-    /// - Returns: the holder as it was before, if its last change was that and this row is certainly the original.
+    /// Detects a copy that arrived before its original, where it looked like a rename combined with an edit.
+    /// - Returns: the holder's previous state, if its last change was such a copy and this row is certainly the
+    ///   original.
     private func rowReplaced(byCopyOf original: Memory, in holder: Memory) throws(StoreError) -> Memory? {
         let planner = MergePlanner(database: database, now: command.at)
         guard holder.versionFingerprint == original.versionFingerprint, try !planner.isWrittenFirstHand(holder) else {
@@ -162,7 +165,7 @@ struct PeerMerge {
         return previous
     }
 
-    /// Takes an id out of the memory that it is merged into, which then shows what is left.
+    /// Separates an id from the memory that it was merged into, and recomputes that memory from the remaining ids.
     private mutating func unmerge(_ id: String) throws(StoreError) {
         let holderID = try database.holderID(of: id)
         try context.forgetOtherID(id)
@@ -179,7 +182,7 @@ struct PeerMerge {
             shown = PushMerge.merged(claim.lasting(at: command.at), into: shown)
         }
         if !shown.isNewer(than: live.memory) {
-            // Peers may have the row as it was shown, and accept only a later one.
+            // Peers may have the row in its previous state, and accept only a newer one.
             let isSame = shown.hasSameTitle(as: live.memory) && shown.content.hasSameBytes(as: live.memory.content)
             let previous = live.memory.updatedAt
             shown.updatedAt = isSame ? previous : context.later(previous, than: previous)
@@ -203,13 +206,14 @@ struct PeerMerge {
 
     // MARK: Claims
 
-    /// Gives each freed title to the rows that claim it, and carries out renames that wait for each other.
+    /// Gives each freed title to the rows that claim it, and resolves cycles of renames that wait for each other.
     private mutating func settleClaims() throws(StoreError) {
         try mergeClaimsOnFreedTitles()
         var visited: Set<[UInt8]> = []
         while let id = waiting.popLast() {
             guard let live = try memberOfRenameCycle(from: id, visited: &visited) else { continue }
-            // No client can write a control character into a title. The memory has its new one before this command ends.
+            // Break the cycle with a temporary title. It cannot collide, because clients cannot put control characters
+            // in titles, and it is replaced before this command ends.
             var aside = live.memory
             aside.title = "\u{1}\(aside.id)"
             try write(aside, over: live)
@@ -257,7 +261,8 @@ struct PeerMerge {
 
     // MARK: Deletions and archivings
 
-    /// - Parameter time: when a Mneme store deleted it; nil from v0.6.3, and for a deletion from before it had peers.
+    /// - Parameter time: the time at which a Mneme store deleted the id. It is nil if the sender is v0.6.3, or had no
+    ///   peers at the time.
     private mutating func takeDeletion(_ id: String, at time: Int64?) throws(StoreError) {
         let known = try database.presenceTime(of: id)
         let wasDeleted = try context.isBuried(id)
@@ -286,7 +291,8 @@ struct PeerMerge {
         }
     }
 
-    /// A deletion wins over a later write here, but the client that deleted never saw that text.
+    /// Archives a memory that was written here after a peer deleted it. The deletion wins, but the deleting client
+    /// never saw this text.
     private func archiveIfWritten(_ memory: Memory, after deletion: Int64?) throws(StoreError) {
         guard let deletion, let written = Timestamp.parse(memory.updatedAt), written > deletion,
             try MergePlanner(database: database, now: command.at).isWrittenFirstHand(memory)
@@ -294,7 +300,8 @@ struct PeerMerge {
         try context.keepInArchive(memory, reason: "written after a peer deleted it", at: command.at)
     }
 
-    /// - Parameter time: when a Mneme store archived it. A memory that was written or restored later stays.
+    /// - Parameter time: the time at which a Mneme store archived the id. A memory written or restored after that stays
+    ///   live.
     private mutating func takeArchiving(_ id: String, at time: Int64?) throws(StoreError) {
         if let live = try context.memory(id: id) {
             let own = try database.unmerged(live.memory)
@@ -313,8 +320,8 @@ struct PeerMerge {
         report.changed += 1
     }
 
-    /// Removes an id that is merged into another memory. That memory leaves too if the id had its text or a newer one,
-    /// but only to the archive and without telling the peers, since the sender may never have seen it.
+    /// Removes an id that is merged into another memory. That memory is removed too if the id's text was the same or
+    /// newer. It is only archived, and peers are not notified, since the sender may never have seen it.
     /// - Returns: false if the id is not merged into a live memory.
     private mutating func removeMergedID(_ id: String) throws(StoreError) -> Bool {
         guard let holderID = try database.holderID(of: id), let holder = try context.memory(id: holderID) else {
@@ -333,7 +340,8 @@ struct PeerMerge {
         return true
     }
 
-    /// Call it before a memory is removed for a peer: the ids merged into it stay, and claim its title.
+    /// Detaches the ids merged into a memory, so that they survive and claim its title. Call it before removing the
+    /// memory on a peer's behalf.
     private mutating func detachMergedIDs(_ holder: Memory) throws(StoreError) {
         for id in try context.otherIDs(of: holder.id) { try context.forgetOtherID(id) }
         freedTitles.append(holder)
@@ -347,10 +355,10 @@ struct PeerMerge {
 
     // MARK: Corrections
 
-    /// Has the peers remove a row that holds another memory's text under an id that is archived here.
-    private func withdraw(copy: Memory, _ end: ArchiveEnd) throws(StoreError) {
+    /// Makes the peers remove a row that holds another memory's text under an id that is archived here.
+    private func withdraw(copy: Memory, _ info: ArchiveEnd) throws(StoreError) {
         // The peer has not collected the expired row yet. Its own text is gone there, so there is nothing to archive.
-        guard end.isTold || end.isToldAgain else { return try resendState(.deleted, copy) }
+        guard info.isTold || info.isToldAgain else { return try resendState(.deleted, copy) }
         if let archived = try context.archivedRow(copy.id) {
             // Stores that took the copy accept only an archiving that is no earlier.
             let at = Timestamp.latest(archived.archivedAt, copy.updatedAt)

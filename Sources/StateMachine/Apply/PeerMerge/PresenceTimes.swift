@@ -1,7 +1,8 @@
 // Orders the deletion of an id against its revival by an import or a restore.
 //
-// A tombstone outlasts any edit at another store, so the time of a row cannot say that an id was brought back on
-// purpose. Deletions and revivals have times of their own, which Mneme stores exchange. The later one wins.
+// A tombstone wins over any edit at another store, so a row's timestamp cannot show that an id was revived
+// deliberately. Deletions and revivals therefore have their own timestamps, which Mneme stores exchange. The later one
+// wins.
 
 /// When an id was deleted, archived or revived.
 public struct PresenceTime: CommandBody {
@@ -25,7 +26,7 @@ public struct PresenceTime: CommandBody {
 }
 
 extension Database {
-    /// - Returns: nil if the id was never deleted or revived beside a peer.
+    /// - Returns: nil if the id was never deleted or revived while the store had peers.
     func presenceTime(of id: String) throws(StoreError) -> Int64? {
         guard hasIntegrityTables else { return nil }
         return try row("SELECT at FROM presence_times WHERE id = ?1", [.text(id)]) { $0.int64(0) }
@@ -37,7 +38,7 @@ extension Database {
 }
 
 extension StoreReader {
-    /// When a memory was archived, and no earlier than its last write.
+    /// Returns the time at which a memory was archived, or that of its last write if that is later.
     public func archivingTime(of id: String) throws(StoreError) -> PresenceTime? {
         let time = try database.row("SELECT archived_at, updated_at FROM archive WHERE id = ?1", [.text(id)]) {
             Timestamp.latest($0.text(0), $0.text(1))
@@ -45,7 +46,7 @@ extension StoreReader {
         return time.flatMap { Timestamp.parse($0) }.map { PresenceTime(id: id, nanoseconds: $0) }
     }
 
-    /// When a live memory was revived, or a deleted one was deleted.
+    /// Returns the time at which a live memory was revived or a deleted one was deleted.
     public func presenceTime(of id: String) throws(StoreError) -> PresenceTime? {
         try database.presenceTime(of: id).map { PresenceTime(id: id, nanoseconds: $0) }
     }
@@ -55,7 +56,8 @@ extension ApplyContext {
     /// Whether this store sends its changes to peers. A store without any skips the bookkeeping for them.
     var isFederated: Bool { meta.hasIntegrityRules && !peerStanding.peers.isEmpty }
 
-    /// Records that the id is deleted or revived now. The time exceeds the previous one, whatever the clocks say.
+    /// Records that the id is deleted or revived now. The new time always exceeds the previous one, even if clocks are
+    /// wrong.
     func advancePresenceTime(of id: String) throws(StoreError) {
         let previous = try database.presenceTime(of: id)
         guard isFederated || previous != nil else { return }
@@ -72,8 +74,10 @@ extension ApplyContext {
         if meta.hasIntegrityRules { try removeIfPresent(.presenceTimes, key: [.text(id)]) }
     }
 
-    /// Removes the tombstone of an id that a client brings back, so that the deletion loses at the peers too.
-    /// - Parameter evenIfNotDeleted: also overrule a deletion that only a peer knows of.
+    /// Removes the tombstone of an id that a client restores or imports, and records the revival so that it also wins
+    /// at the peers.
+    /// - Parameter evenIfNotDeleted: record the revival even without a tombstone, to override a deletion that only a
+    ///   peer knows of.
     func revive(_ id: String, evenIfNotDeleted: Bool = false) throws(StoreError) {
         guard meta.hasIntegrityRules else { return try unbury(id) }
         guard try isBuried(id) || evenIfNotDeleted else { return }
@@ -89,7 +93,8 @@ extension ApplyContext {
 
     /// Whether the sender of a push stored this row after it had deleted the id itself.
     ///
-    /// A v0.6.3 node can fetch a row back from a peer that its deletion has not reached yet. The next store of that title
+    /// A v0.6.3 node can fetch a row back from a peer that its deletion has not reached yet. The next store of that
+    /// title
     /// there reuses the id, and is pushed with a new `created_at`.
     func isStoredAgain(_ incoming: Memory) throws(StoreError) -> Bool {
         guard try isBuried(incoming.id), let created = Timestamp.parse(incoming.createdAt) else { return false }

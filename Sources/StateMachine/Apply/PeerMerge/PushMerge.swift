@@ -1,20 +1,22 @@
-// These rules decide between a row that another store tells of and the one that is here.
+// The rules for merging a peer's row with the local row.
 
-/// What a row has to be later than to come back from the archive.
+/// Why a memory was archived, and how new a peer's row must be to make it live again.
 struct ArchiveEnd {
     static let columns = "archived_at, updated_at, archive_reason"
-    /// This reason marks what another store archived.
+    /// The archive reason of a memory that a peer archived.
     static let toldReason = "sync_push"
     static let expiredReason = "ttl_expired"
-    /// This reason marks a memory whose title a peer deleted or archived under another id.
+    /// The archive reason of a memory whose title a peer deleted or archived under another id.
     static let mergedReason = "sync_merged"
 
+    /// A peer's row must be newer than this to bring the memory back.
     var time: String
-    /// Another store said so.
+    /// Whether a peer archived the memory.
     var isTold: Bool
-    /// This store archived it because somebody asked for that, and not another store or the end of its life.
+    /// Whether to resend the archiving to a peer that still has the memory live. It is false if the memory expired or a
+    /// peer archived it.
     var isToldAgain: Bool
-    /// It has `mergedReason`, and is live again as soon as a peer shows it.
+    /// Whether the reason is `mergedReason`. Such a memory becomes live again as soon as a peer sends it.
     var isMerged: Bool
 
     /// Reads the current row of a statement that selected `columns`.
@@ -24,16 +26,16 @@ struct ArchiveEnd {
         isMerged = reason.hasSameBytes(as: Self.mergedReason)
         let isExpired = reason.hasSameBytes(as: Self.expiredReason)
         isToldAgain = !isTold && !isExpired
-        // When another store archived it nobody says, only when that was heard here. It may have been restored and
-        // changed there in between, so whatever is later than the copy counts. And an end of life says nothing against a
-        // longer one that was given there before.
+        // For a peer's archiving, `archived_at` is only the time at which it arrived here. The peer may have restored
+        // and changed the memory meanwhile, so any row newer than the archived copy wins. The same applies after
+        // expiry, because the peer may have extended the TTL earlier.
         time = statement.text(isTold || isExpired ? 1 : 0)
     }
 }
 
-/// The merge of two rows of one title, free of the database.
+/// Merges two rows with the same title, without database access.
 enum PushMerge {
-    /// Later, or as late and with the greater id.
+    /// Whether `incoming` was updated later than `stored`. The greater id breaks a tie.
     static func isNewer(_ incoming: Memory, than stored: Memory) -> Bool {
         if Timestamp.isLater(incoming.updatedAt, than: stored.updatedAt) { return true }
         guard !Timestamp.isLater(stored.updatedAt, than: incoming.updatedAt) else { return false }
@@ -59,7 +61,7 @@ enum PushMerge {
         return merged.keepingSeal(of: stored)
     }
 
-    /// The memory with the title, text and time of another version of it.
+    /// Returns the memory with the title, text and timestamp of another version of it.
     /// - Parameter isExact: the version comes from a Mneme store, where a client can lower priority and confidence.
     static func replacing(_ stored: Memory, by incoming: Memory, isExact: Bool) -> Memory {
         var older = stored
@@ -77,8 +79,8 @@ enum PushMerge {
         return result
     }
 
-    /// The memory with what a row that is no newer can add: a higher tier, which no client can lower, and the accesses and
-    /// the later expiry that recalls at a peer gave the same version.
+    /// Applies the fields that a row can contribute without being newer: a higher tier, since tiers are never lowered,
+    /// and the access count and extended expiry that recalls at a peer gave the same version.
     static func refreshed(_ stored: Memory, by incoming: Memory) -> Memory {
         var result = stored
         result.tier = Tier.merged(existing: stored.tier, incoming: incoming.tier)
@@ -92,15 +94,15 @@ enum PushMerge {
         return result
     }
 
-    /// v0.6.3 takes whichever arrived last, so two stores can swap their values for ever. Here the newer row's counts, and
-    /// of two that are as old the later end.
+    /// Returns the expiry of the newer row, or the later expiry if both rows are equally new. v0.6.3 uses whichever
+    /// arrived last, which lets two stores swap their values forever.
     private static func expiry(_ incoming: Memory, _ stored: Memory, isNewer: Bool) -> String? {
-        guard let offered = incoming.expiresAt, let standing = stored.expiresAt else {
+        guard let offered = incoming.expiresAt, let existing = stored.expiresAt else {
             return incoming.expiresAt ?? stored.expiresAt
         }
-        if Timestamp.isLater(stored.updatedAt, than: incoming.updatedAt) { return standing }
+        if Timestamp.isLater(stored.updatedAt, than: incoming.updatedAt) { return existing }
         if Timestamp.isLater(incoming.updatedAt, than: stored.updatedAt) { return offered }
-        return Timestamp.latest(offered, standing)
+        return Timestamp.latest(offered, existing)
     }
 }
 

@@ -1,7 +1,8 @@
-/// Keeps the rows that `memories` cannot show while two ids claim one title, so that a merge by title can be undone.
+/// Stores the rows that `memories` cannot hold while two ids claim one title, so that a merge by title can be undone.
 ///
-/// Two ids meet on a title because two stores created it at once, or because the deletion or rename that freed it is
-/// still under way. The row alone does not say which. A claim is the newest row of an id in one of three situations:
+/// Two ids collide on a title because two stores created it concurrently, or because the deletion or rename that freed
+/// it has not arrived yet. The row alone does not show which. A claim is the newest row of an id in one of three
+/// situations:
 ///
 /// - The id is merged into the holder of its title (`other_ids`).
 /// - The id holds the title, but shows the text or the time of a merged id.
@@ -37,7 +38,7 @@ extension Database {
         return try rows("SELECT memory FROM title_claims \(condition)", values) { statement throws(StoreError) in
             var reader = ByteReader(statement.blob(0))
             do throws(CodecError) { return try OutcomeCodec.readMemory(from: &reader) } catch {
-                throw StoreError(doing: "read a title claim", message: "it does not decode: \(error)")
+                throw StoreError(doing: "read a title claim", message: "it cannot be decoded: \(error)")
             }
         }
     }
@@ -62,5 +63,6 @@ extension Memory {
         title.hasSameBytes(as: other.title) && namespace.hasSameBytes(as: other.namespace)
     }
 
+    /// Whether this memory's `updatedAt` is strictly later than the other's.
     public func isNewer(than other: Memory) -> Bool { Timestamp.isLater(updatedAt, than: other.updatedAt) }
 }

@@ -15,7 +15,8 @@ extension Memory {
     /// Identifies the text of this id at any time. v0.6.3 gives a row a new `updated_at` when it restores it.
     var restoreFingerprint: Int64 { fingerprint(with: "restored \(id)") }
 
-    /// The first version of a memory is never a copy, because a copy keeps the creation time of its own id.
+    /// Whether this is the memory's first version. That is never a copy, because a copy keeps the creation time of its
+    /// own id.
     var isAsCreated: Bool { createdAt.hasSameBytes(as: updatedAt) }
 
     private func fingerprint(with qualifier: String) -> Int64 {
@@ -38,7 +39,8 @@ extension Database {
 }
 
 extension ApplyContext {
-    /// The first owner of a version stays, unless it was learned second-hand and this one is first-hand.
+    /// Records the id under which a version was written. The first owner is kept, unless it was learned second-hand and
+    /// this one is first-hand.
     func noteVersionOwner(_ fingerprint: @autoclosure () -> Int64, id: String, isFirstHand: Bool) throws(StoreError) {
         guard isFederated else { return }
         let fingerprint = fingerprint()
@@ -48,8 +50,8 @@ extension ApplyContext {
             [.integer(fingerprint), .text(id), .integer(isFirstHand ? 1 : 0), .integer(Change.number(index: index))])
     }
 
-    /// Removes owners with the changes of their time. The batch is larger than that of changes, because a pushed row can
-    /// add an owner without a change.
+    /// Removes the owners that are as old as the changes being trimmed from the stream. The batch is larger than that
+    /// of changes, because a pushed row can add an owner without a change.
     func forgetVersionOwners(before number: Int64) throws(StoreError) {
         guard meta.hasIntegrityRules else { return }
         let old = try rows(
