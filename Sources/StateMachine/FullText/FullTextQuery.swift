@@ -1,17 +1,19 @@
-// Free text as an FTS5 query for the former text index, which stores have until their rows are migrated
-// (`RowMigration`): every word a quoted phrase, so that no text is syntax. `WordQuery` is for the index after it.
+// Converts free text to an FTS5 query for the old (unicode61) full-text index, which a store uses until its rows are
+// migrated (`RowMigration`). Every word is quoted, so that no input is parsed as syntax. `WordQuery` does the same for
+// the current index.
 //
-// This is the sanitiser of v0.6.3 (semantics §3.2). No quote, operator or NUL of the text may reach FTS5.
+// This is the sanitizer of v0.6.3 (semantics §3.2). No quote, operator or NUL from the input may reach FTS5.
 
-/// Whether a text holds anything that could be searched for.
+/// Checks whether a text contains anything searchable.
 public enum SearchText {
+    /// Whether the text contains a letter, digit or emoji after FTS5 syntax and operators are removed.
     public static func hasWords(_ text: String) -> Bool {
         FullTextQuery.phrases(text).contains { word in
             word.unicodeScalars.contains { isOfWord($0) || LetterTable.isSign($0.value) }
         }
     }
 
-    /// What the tokenizer of the index (unicode61) makes words of.
+    /// Whether the unicode61 tokenizer treats this scalar as part of a token.
     static func isOfWord(_ scalar: Unicode.Scalar) -> Bool {
         switch scalar.properties.generalCategory {
         case .uppercaseLetter, .lowercaseLetter, .titlecaseLetter, .modifierLetter, .otherLetter, .decimalNumber,
@@ -24,15 +26,16 @@ public enum SearchText {
 
 enum FullTextQuery {
     enum Join {
-        /// OR: recall, similar titles.
+        /// OR, used by recall and the similar-title lookup.
         case any
-        /// AND: search.
+        /// AND, used by search.
         case all
     }
 
-    /// What is searched when nothing is left; FTS5 reads it as the word "empty".
+    /// The query used when no words remain. FTS5 tokenizes it as the word "empty".
     static let fallback = "\"_empty_\""
-    /// Words of one query, each part of `2026-03-09` being one; further ones are ignored. Bounds the work of one request.
+    /// Maximum number of tokens in a query, which bounds the work per request. Each part of `2026-03-09` counts as one.
+    /// Further tokens are ignored.
     static let wordsMax = 1_024
 
     static func make(_ text: String, join: Join) -> String {
@@ -41,7 +44,7 @@ enum FullTextQuery {
         return phrases.map { "\"\($0)\"" }.joined(separator: join == .any ? " OR " : " ")
     }
 
-    /// The words without what has a meaning in FTS5's language, as v0.6.3 has them.
+    /// Splits the text into words and removes FTS5 operators and syntax characters, as v0.6.3 does.
     static func phrases(_ text: String) -> [String] {
         let words = visible(text).unicodeScalars.split { $0.properties.isWhitespace }.lazy.map(String.init)
         let phrases = words.filter { !isOperator($0) }.map { String($0.unicodeScalars.filter { !isSyntax($0) }) }
@@ -49,12 +52,12 @@ enum FullTextQuery {
         return phrases.filter { !$0.isEmpty }.prefix(wordsMax).map { bounded($0, &left) }.filter { !$0.isEmpty }
     }
 
-    /// Without code points that show nothing.
+    /// Removes invisible code points.
     static func visible(_ text: String) -> String {
         String(text.unicodeScalars.filter { !isInvisible($0) })
     }
 
-    /// The beginning of a phrase, with no more words than are left.
+    /// Truncates a phrase to at most `left` tokens, and subtracts the tokens used from `left`.
     private static func bounded(_ phrase: String, _ left: inout Int) -> String {
         let scalars = phrase.unicodeScalars
         var isInside = false
@@ -84,7 +87,7 @@ enum FullTextQuery {
         }
     }
 
-    /// Code points that show nothing and would split or hide words; and NUL, which would end the query early.
+    /// Invisible code points, which would split or hide words, and NUL, which would terminate the query.
     private static func isInvisible(_ scalar: Unicode.Scalar) -> Bool {
         switch scalar.value {
         case 0, 0x00AD, 0x034F, 0x061C, 0x180E, 0x200B...0x200F, 0x202A...0x202E, 0x2060...0x2064, 0x2066...0x2069,

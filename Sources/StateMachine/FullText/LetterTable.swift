@@ -1,39 +1,40 @@
 import Foundation
 import Synchronization
 
-/// What each character is to the text index, and the form in which it is compared.
+/// Classifies characters for the full-text tokenizer and gives their normalized forms.
 ///
-/// Accents, the width of a letter and ligatures make no difference, because those who search have other keyboards than
-/// those who wrote. Apply depends on these rules (`forget` by a pattern), and nodes may be built with different
-/// versions of Unicode, so characters younger than the oldest version stand for themselves. The rules must never change
-/// for an index that exists; a change needs a new index (`Schema`).
+/// Accents, character width and ligatures are folded, because searchers and authors use different keyboards. Apply
+/// depends on these rules (`forget` by pattern) and nodes may be built with different Unicode versions, so characters
+/// newer than the oldest supported version map to themselves. The rules must never change for an existing index; a
+/// change requires a new index (`Schema`).
 struct LetterTable {
     enum Kind: UInt8 {
-        /// Ends a word.
+        /// Ends a token.
         case gap
-        /// Shows nothing, or belongs to the letter before it: passed over.
+        /// Invisible, or a mark that modifies the preceding letter. It is skipped.
         case hidden
-        /// It belongs to a script that sets blanks between its words.
+        /// A character of a script that separates words with spaces.
         case letter
-        /// It belongs to a script without blanks, whose words have one character or more: Chinese, Japanese, Korean.
+        /// A character of a script without spaces in which one character can be a word: Chinese, Japanese, Korean.
         case syllable
-        /// The same with an alphabet: Thai, Lao, Khmer, Burmese.
+        /// A character of an alphabetic script without spaces: Thai, Lao, Khmer, Burmese.
         case sound
-        /// A word of its own, such as an emoji.
+        /// A token by itself, such as an emoji.
         case sign
-        /// Stands for several characters, which are cut in its place: `㎏`, `ﬁ`.
+        /// Expands to several characters, which are tokenized in its place: `㎏`, `ﬁ`.
         case phrase
     }
-    /// The characters that share all but their last eight bits.
+    /// The entries for 256 consecutive code points.
     private struct Block {
         var kinds: [Kind] = []
-        /// Where the compared form of each ends in `bytes`.
+        /// The end offset in `bytes` of each character's normalized form.
         var ends: [UInt16] = []
         var bytes: [UInt8] = []
     }
 
     private static let blockBits = 8
-    /// All instances share these: most texts have characters of a few blocks, and each takes a moment to make.
+    /// A cache shared by all instances. Blocks are built on demand, because building one is slow and most texts need
+    /// only a few.
     private static let made = Mutex<[Int: Block]>([:])
     private var blocks: [Block?] = Array(repeating: nil, count: 0x110000 >> blockBits)
 
@@ -44,11 +45,11 @@ struct LetterTable {
         return blocks[number]?.kinds[Int(value) & 0xFF] ?? .gap
     }
 
-    /// - Parameter value: its kind was asked for before.
+    /// Returns a character's normalized form. `kind(_:)` must have been called for it first, to load its block.
     func form(of value: UInt32) -> ArraySlice<UInt8> {
         guard let block = blocks[Int(value) >> Self.blockBits] else { return [] }
-        let place = Int(value) & 0xFF
-        return block.bytes[Int(place == 0 ? 0 : block.ends[place - 1])..<Int(block.ends[place])]
+        let offset = Int(value) & 0xFF
+        return block.bytes[Int(offset == 0 ? 0 : block.ends[offset - 1])..<Int(block.ends[offset])]
     }
 
     private static func block(_ number: Int) -> Block {
@@ -66,13 +67,14 @@ struct LetterTable {
 
     // MARK: the rules
 
-    /// What Unicode says about characters that were there by then does not change.
+    /// The oldest supported Unicode version. The properties of characters assigned by then are stable.
     private static let knownVersion: Unicode.Version = (15, 0)
     static func rule(_ scalar: Unicode.Scalar) -> (kind: Kind, form: String) {
         let own = String(scalar)
         guard let age = scalar.properties.age, age <= knownVersion else { return (.letter, own) }
         switch scalar.value {
-        // Most of all letters, and nothing is to be found out about them.
+        // Fast path for CJK ideographs and Hangul syllables, which are the majority of all letters and need no
+        // normalization.
         case 0x3400...0x4DBF, 0x4E00...0x9FFF, 0xAC00...0xD7A3: return (.syllable, own)
         default: break
         }
@@ -85,11 +87,11 @@ struct LetterTable {
         return (kind(form.unicodeScalars.first ?? scalar), form)
     }
 
-    /// What a character stands for that is written as one to save room.
+    /// Returns the expansion of a character that abbreviates several characters, or nil for any other character.
     private static func phrase(_ scalar: Unicode.Scalar) -> String? {
         let isOfWord = isOfWord(scalar)
         switch scalar.value {
-        // Trade and service marks are behind a name, and no part of it.
+        // Trademark and service mark signs follow a name but are not part of it.
         case 0x2120, 0x2122: return nil
         case 0x2100...0x214F, 0x3200...0x33FF: break
         default: if !isOfWord { return nil }
@@ -98,7 +100,7 @@ struct LetterTable {
         guard text.unicodeScalars.contains(where: Self.isOfWord), !isOfWord || text.unicodeScalars.count > 1 else {
             return nil
         }
-        // *3½* is no 31, and *№5* no *no5*.
+        // Pad with spaces, so that *3½* does not become *31* and *№5* does not become *no5*.
         let isApart =
             scalar.properties.generalCategory == .otherNumber || !isOfWord && (0x2100...0x214F).contains(scalar.value)
         return isApart ? " \(text) " : text
@@ -126,7 +128,8 @@ struct LetterTable {
         }
     }
 
-    /// Emoji and other pictures, without the colours of their skin.
+    /// Whether the code point is an emoji or another pictograph. Skin tone modifiers are in these ranges, but `rule`
+    /// skips them first.
     static func isSign(_ value: UInt32) -> Bool {
         switch value {
         case 0x2300...0x23FF, 0x25A0...0x27BF, 0x2B00...0x2BFF, 0x1F000...0x1FAFF: true
@@ -134,8 +137,8 @@ struct LetterTable {
         }
     }
 
-    /// What shows nothing, the number of a footnote, the line that stretches Arabic words, accents and the points of Hebrew
-    /// and Arabic, which most people leave out.
+    /// Whether the tokenizer skips this scalar: invisible characters, superscripts (footnote numbers), the Arabic
+    /// tatweel, accents, and the Hebrew and Arabic vowel points that most writers omit.
     private static func isHidden(_ scalar: Unicode.Scalar) -> Bool {
         switch scalar.value {
         case 0x00AD, 0x034F, 0x061C, 0x180E, 0x200B...0x200F, 0x202A...0x202E, 0x2060...0x2064, 0x2066...0x2069,
@@ -157,7 +160,8 @@ struct LetterTable {
         {
             return String(Int(digit))
         }
-        // Composed letters of these scripts are another letter with an accent; those of the others are themselves.
+        // In these scripts a precomposed letter is a base letter with an accent, which is removed. In other scripts it
+        // is a distinct letter.
         switch first.value {
         case 0x0000...0x03FF, 0x0590...0x08FF, 0x1E00...0x1FFF, 0x2C60...0x2C7F, 0xA720...0xA7FF, 0xAB30...0xAB6F:
             let bare = plain.decomposedStringWithCompatibilityMapping.unicodeScalars.filter { !isHidden($0) }
@@ -166,7 +170,7 @@ struct LetterTable {
         }
     }
 
-    /// Letters that many type as others, and that Unicode keeps apart.
+    /// Letters that are commonly typed as other letters, but that Unicode normalization does not fold.
     private static let lookalikes: [Unicode.Scalar: String] = [
         "ß": "ss", "æ": "ae", "œ": "oe", "ø": "o", "đ": "d", "ð": "d", "ł": "l", "ħ": "h", "ı": "i", "ŧ": "t",
         "ς": "σ", "ё": "е", "\u{0649}": "\u{064A}", "\u{06CC}": "\u{064A}", "\u{06A9}": "\u{0643}",

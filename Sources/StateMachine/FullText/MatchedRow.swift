@@ -1,6 +1,6 @@
-// What FTS5 tells a function of the row that a query stands on.
+// Access to the current row from inside an FTS5 auxiliary function.
 //
-// The value wraps calls into FTS5 and must not outlive the call of that function.
+// A `MatchedRow` wraps FTS5's extension API and must not outlive the call of that function.
 
 import CSQLite
 
@@ -12,26 +12,27 @@ struct MatchedRow {
     let interface: UnsafePointer<Fts5ExtensionApi>
     let row: OpaquePointer
 
-    /// Whether a search led here, and not the number of the row.
+    /// Whether the row was found by a MATCH query, as opposed to a lookup by rowid.
     var isFound: Bool { phraseCount > 0 }
     var phraseCount: Int32 { interface.pointee.xPhraseCount(row) }
     var number: Int64 { interface.pointee.xRowid(row) }
 
-    /// Of the whole index.
+    /// Returns the number of rows in the whole index.
     func rowCount() throws(FullTextError) -> Int {
         var rows: Int64 = 0
         try check(interface.pointee.xRowCount(row, &rows))
         return Int(rows)
     }
 
-    /// In words, of all rows; above 0.
+    /// Returns the average number of tokens per row, which is always positive.
     func averageLength() throws(FullTextError) -> Double {
         var total: Int64 = 0
         try check(interface.pointee.xColumnTotalSize(row, -1, &total))
         return Double(max(1, total)) / Double(max(1, try rowCount()))
     }
 
-    /// The words of a row, from its `sz` in the table `memories_fts_docsize`: a varint for each column, highest bits first.
+    /// Decodes a row's token count from its `sz` value in `memories_fts_docsize`, which holds one big-endian varint per
+    /// column.
     static func length(ofSizes sizes: UnsafeRawBufferPointer) -> Int {
         var sum = 0
         var size = 0
@@ -42,8 +43,8 @@ struct MatchedRow {
         return sum
     }
 
-    /// In words.
-    /// - Parameter known: spares the lookup.
+    /// Returns the row's token count.
+    /// - Parameter known: the count if the caller already has it, which avoids a lookup.
     func length(known: Int?) throws(FullTextError) -> Int {
         if let known { return known }
         var length: Int32 = 0
@@ -53,18 +54,19 @@ struct MatchedRow {
 
     func occurrences(ofPhrase phrase: Int32) throws(FullTextError) -> Int {
         var occurrences = 0
-        var place = Fts5PhraseIter()
+        var iterator = Fts5PhraseIter()
         var column: Int32 = 0
         var offset: Int32 = 0
-        try check(interface.pointee.xPhraseFirst(row, phrase, &place, &column, &offset))
+        try check(interface.pointee.xPhraseFirst(row, phrase, &iterator, &column, &offset))
         while column >= 0 {
             occurrences += 1
-            interface.pointee.xPhraseNext(row, &place, &column, &offset)
+            interface.pointee.xPhraseNext(row, &iterator, &column, &offset)
         }
         return occurrences
     }
 
-    /// - Returns: bytes of the text.
+    /// Tokenizes all columns of the row into `counts`.
+    /// - Returns: the number of bytes read.
     func read(into counts: inout PhraseCounts) throws(FullTextError) -> Int {
         var bytes = 0
         for column in 0..<interface.pointee.xColumnCount(row) {

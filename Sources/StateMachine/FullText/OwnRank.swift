@@ -1,41 +1,43 @@
 import CSQLite
 import Foundation
 
-/// FTS5's BM25, among all rows or as if the store held only some: `own_rank(memories_fts)`. Higher is better.
-/// `may_lead(memories_fts)` says whether a row can still reach a score, without reading the row.
+/// Implements the FTS5 functions `own_rank(memories_fts)` and `may_lead(memories_fts)`.
 ///
-/// Like FTS5's `rank`, it walks the rows of each phrase once for a query, to learn how common the phrase is.
+/// `own_rank` is FTS5's BM25 with higher scores being better, and with statistics from either all rows or a subset.
+/// `may_lead` checks whether a row can still reach `scoreMin`, without reading the row. Like FTS5's `rank`, they scan
+/// each phrase's postings once per query to compute its document frequency.
 final class OwnRank {
+    /// The subset of rows from which the BM25 statistics are computed.
     struct Rows {
         var count = 0
-        /// In words.
+        /// The average number of tokens per row.
         var averageLength = 1.0
         var contains: (Int64) -> Bool = { _ in false }
     }
-    /// What is known of a row without SQLite.
+    /// Information about a row that is available without querying SQLite.
     struct Facts {
         var mayPass = true
-        /// In words.
+        /// The row's token count, if known.
         var length: Int?
-        /// Its score is at most this much above its rank.
+        /// An upper bound on the amount by which the row's total score exceeds its BM25 score.
         var standingMax = Double.infinity
     }
-    /// These are FTS5's k1, b and least weight.
+    /// FTS5's BM25 parameters: k1, b and the minimum IDF.
     private static let saturation = 1.2
     private static let lengthShare = 0.75
     private static let weightMin = 1e-6
 
-    /// A row that stays below this score is of no interest.
+    /// The pruning threshold: `may_lead` rejects rows that cannot reach this score.
     var scoreMin = -Double.infinity
-    /// nil: all.
+    /// nil to use all rows.
     private var rows: Rows?
     private var facts: (Int64) -> Facts = { _ in Facts() }
-    /// By phrase, from the first row of a query on.
+    /// The IDF of each phrase, computed at the first row of a query.
     private var weights: [Double] = []
     private var averageLength = 1.0
     private var matches = 0
 
-    /// Makes the functions known to a connection, which this object has to outlive.
+    /// Registers the functions with a connection. This object must outlive the connection.
     func register(_ handle: OpaquePointer) -> Int32 {
         guard let fullText = mneme_sqlite_fts5(handle) else { return SQLITE_ERROR }
         let owner = Unmanaged.passUnretained(self).toOpaque()
@@ -48,16 +50,16 @@ final class OwnRank {
             { interface, row, context, _, _ in OwnRank.answer(interface, row, context, wantsRank: false) }, nil)
     }
 
-    /// Call it before each query.
-    /// - Parameter rows: nil weighs among all.
-    func begin(among rows: Rows?, known facts: @escaping (Int64) -> Facts) {
+    /// Resets the state. Call it before each query.
+    /// - Parameter rows: the rows from which to compute statistics; nil for all rows.
+    func begin(among rows: Rows?, known lookup: @escaping (Int64) -> Facts) {
         self.rows = rows
-        self.facts = facts
+        self.facts = lookup
         weights = []
         scoreMin = -.infinity
     }
 
-    /// Call it after each query, so that the rows are not kept.
+    /// Releases the query's captured state. Call it after each query.
     func end() { begin(among: nil) { _ in Facts() } }
 
     private static func answer(
@@ -66,14 +68,14 @@ final class OwnRank {
         guard let interface, let row, let owner = interface.pointee.xUserData(row) else { return }
         let own = Unmanaged<OwnRank>.fromOpaque(owner).takeUnretainedValue()
         let matched = MatchedRow(interface: interface, row: row)
-        let facts = own.facts(matched.number)
+        let info = own.facts(matched.number)
         do throws(FullTextError) {
-            guard wantsRank || facts.mayPass else { return sqlite3_result_int(context, 0) }
-            // Until enough rows have passed SQL there is no score to reach, and a rank would be wasted.
+            guard wantsRank || info.mayPass else { return sqlite3_result_int(context, 0) }
+            // There is no threshold until enough rows have passed the SQL conditions, so skip computing the score.
             guard wantsRank || own.scoreMin > -.infinity else { return sqlite3_result_int(context, 1) }
-            let rank = try own.rank(matched, length: facts.length)
+            let rank = try own.rank(matched, length: info.length)
             if wantsRank { return sqlite3_result_double(context, rank) }
-            sqlite3_result_int(context, rank + facts.standingMax >= own.scoreMin ? 1 : 0)
+            sqlite3_result_int(context, rank + info.standingMax >= own.scoreMin ? 1 : 0)
         } catch {
             sqlite3_result_error_code(context, error.code)
         }
@@ -94,9 +96,11 @@ final class OwnRank {
     private func weigh(_ row: MatchedRow) throws(FullTextError) {
         let rowCount: Int
         if let rows {
-            (rowCount, averageLength) = (rows.count, rows.averageLength)
+            rowCount = rows.count
+            averageLength = rows.averageLength
         } else {
-            (rowCount, averageLength) = (try row.rowCount(), try row.averageLength())
+            rowCount = try row.rowCount()
+            averageLength = try row.averageLength()
         }
         for phrase in 0..<row.phraseCount {
             try countMatches(ofPhrase: phrase, row)

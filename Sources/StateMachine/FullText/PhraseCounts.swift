@@ -1,13 +1,13 @@
-/// How often the words of a question stand in one text.
+/// Counts the term frequencies of a query's terms in one text.
 ///
-/// Phrases are found in a stream of tokens, as the text index finds them. Cutting a text into tokens is left to the
-/// index, for questions as for rows, so that the two agree.
+/// Phrases are matched in a stream of tokens, as the full-text index does. The index's tokenizer is used for both
+/// queries and rows, so that the results agree.
 struct PhraseCounts {
-    /// Its bytes: the index tells apart what Unicode calls the same.
+    /// Tokens are compared as bytes, because the index distinguishes canonically equivalent strings.
     typealias Token = [UInt8]
 
     private struct Phrase {
-        /// Place of the word whose form it is.
+        /// The index of the query term of which this phrase is a form.
         var word: Int
         var tokens: [Token]
     }
@@ -16,23 +16,26 @@ struct PhraseCounts {
         var found: Int
     }
     private var phrases: [Phrase] = []
-    /// By their first token.
+    /// Indexes into `phrases`, keyed by the phrase's first token.
     private var beginning: [Token: [Int]] = [:]
-    /// By the trait of a token, whether a phrase begins with one that has it: most words of a text need no more.
+    /// Indexed by `quickHash`: whether any phrase starts with a token that has this hash. It rules out most tokens of a
+    /// text.
     private var isTraitKnown = [Bool](repeating: false, count: 1 << 10)
-    /// Phrases that the word here goes on with, and those that the word after it may.
+    /// `waiting` holds the partial matches that the current token may extend, and `advanced` holds those for the next
+    /// token.
     private var waiting: [Begun] = []
     private var begun: [Begun] = []
-    /// Each word is counted in any of its forms.
+    /// The frequency of each term, summed over its forms.
     private(set) var occurrences: [Int]
-    /// Tokens so far.
+    /// The number of tokens read so far.
     private(set) var length = 0
-    /// What all texts took beside reading them: comparisons with what phrases go on with.
+    /// The number of comparisons with partial matches over all texts, which measures the work beyond reading them.
     private(set) var comparisons = 0
 
     init(words: Int) { occurrences = Array(repeating: 0, count: words) }
 
-    /// - Parameter tokens: of one form of the word; with none it stands nowhere.
+    /// Registers one form of the term with index `word`.
+    /// - Parameter tokens: the form's tokens. A form without tokens never matches.
     mutating func look(for tokens: [Token], word: Int) {
         guard let first = tokens.first else { return }
         beginning[first, default: []].append(phrases.count)
@@ -40,7 +43,9 @@ struct PhraseCounts {
         first.withUnsafeBytes { isTraitKnown[trait($0)] = true }
     }
 
-    /// - Parameter isBeside: it stands where the last one stands, as the longer pieces of a text without blanks do.
+    /// Consumes the next token of the text.
+    /// - Parameter isColocated: whether it has the same position as the previous token, as the longer n-grams of a
+    ///   script without spaces do.
     mutating func add(_ bytes: UnsafeRawBufferPointer, isBeside: Bool = false) {
         if !isBeside {
             length += 1
@@ -54,7 +59,7 @@ struct PhraseCounts {
         for phrase in beginning[token] ?? [] { advance(Begun(phrase: phrase, found: 0)) }
     }
 
-    /// From its length and three of its bytes.
+    /// Hashes a token's length and three of its bytes into an index for `prefilter`.
     private func trait(_ token: UnsafeRawBufferPointer) -> Int {
         guard let first = token.first, let last = token.last else { return 0 }
         let bytes = Int(first) &* 961 &+ Int(last) &* 31 &+ Int(token[token.count / 2])
@@ -70,13 +75,13 @@ struct PhraseCounts {
         }
     }
 
-    /// No phrase goes on from one column into the next.
+    /// Discards partial matches, because a phrase cannot span two columns.
     mutating func endColumn() {
         waiting.removeAll(keepingCapacity: true)
         begun.removeAll(keepingCapacity: true)
     }
 
-    /// Ready for another text.
+    /// Resets the counts for another text.
     mutating func clear() {
         endColumn()
         length = 0

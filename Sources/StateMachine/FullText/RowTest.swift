@@ -1,14 +1,14 @@
 import CSQLite
 
-/// A condition on rows that SQL can ask for, though only memory knows it: `row_passes(row)`.
+/// Exposes an in-memory row predicate to SQL as the function `row_passes(row)`.
 ///
-/// The function spares SQLite the columns of rows that do not pass: the rank of a match costs ten times as much as
-/// passing over it, and is computed for every row of a result, read or not. A condition must not be kept longer than
-/// the query that it was made for.
+/// It lets SQLite skip the result columns of rows that do not pass. Ranking a match costs ten times as much as skipping
+/// it, and the rank is computed for every result row whether or not it is read. A predicate must not be retained after
+/// its query ends.
 final class RowTest {
     private var passes: (Int64) -> Bool = { _ in false }
 
-    /// Makes the function known to a connection, which this object has to outlive.
+    /// Registers the function with a connection. This object must outlive the connection.
     func register(_ handle: OpaquePointer) -> Int32 {
         sqlite3_create_function_v2(
             handle, "row_passes", 1, SQLITE_UTF8 | SQLITE_DIRECTONLY, Unmanaged.passUnretained(self).toOpaque(),
@@ -19,7 +19,7 @@ final class RowTest {
             }, nil, nil, nil)
     }
 
-    /// Statements that are stepped within `body` ask `condition`.
+    /// Makes `row_passes` evaluate `condition` for statements that are stepped within `body`.
     func with<Result>(
         _ condition: @escaping (Int64) -> Bool, _ body: () throws(StoreError) -> Result
     ) throws(StoreError) -> Result {

@@ -1,38 +1,39 @@
-/// Cuts text into the words of the index: one way for what is stored and for what is asked.
+/// Splits text into the tokens of the full-text index, with one mode for documents and one for queries.
 ///
-/// Where no blanks stand between words, every place begins a word: the index has the character (or two sounds) there
-/// and, at the same place, the longer piece that begins with it. A question has the longer pieces only, one behind the
-/// other, so it finds its text wherever it stands, and a word of one character is found as well. `C++` and `C#` are
-/// words.
+/// In scripts without spaces a word can start at any character, so these are indexed as n-grams. At each position the
+/// index has a short n-gram (one CJK character, or two letters of a script such as Thai) and a colocated n-gram that is
+/// one character longer. A query uses only the longer n-grams in sequence, so it matches its text anywhere, and a
+/// one-character word can still be found. `C++` and `C#` are single tokens.
 ///
-/// The cutter decides where words begin and end, and `LetterTable` says what a character is. The cuts must never change
-/// for an index that exists (`Schema`). Only one thread may use a cutter at a time.
+/// The segmenter determines token boundaries, and `CharacterTable` classifies the characters. The boundaries must never
+/// change for an existing index (`Schema`). Only one thread may use a segmenter at a time.
 final class WordCutter {
     enum Purpose {
-        /// To be found.
+        /// Text that is being indexed.
         case text
-        /// To find it.
+        /// Text that is being searched for.
         case question
     }
+    /// Receives each token.
     /// - Parameters:
-    ///   - word: its compared form; valid during the call.
-    ///   - isBeside: it stands where the word before it stands.
-    /// - Returns: 0, or a code that ends the cutting.
-    typealias Receiver = (_ word: UnsafeRawBufferPointer, _ isBeside: Bool) -> Int32
+    ///   - word: the normalized token, valid only during the call.
+    ///   - isColocated: whether the token has the same position as the previous one.
+    /// - Returns: 0 to continue, or a nonzero code that stops tokenization.
+    typealias Receiver = (_ word: UnsafeRawBufferPointer, _ isColocated: Bool) -> Int32
 
     private static let numberSign: UInt8 = 0x23
 
-    /// Words at places of their own that FTS5 has been given so far (`WordTokenizer`).
+    /// The number of token positions passed to FTS5 so far, not counting colocated tokens (`WordTokenizer`).
     var placeCount = 0
     private var letters = LetterTable()
-    /// The word, or the run of characters without blanks, that has begun.
+    /// The normalized bytes of the current word, or of the current run of characters in a script without spaces.
     private var begun: [UInt8] = []
-    /// Where the characters of a run end in `begun`; empty for a word.
+    /// The end offset in `current` of each character of a run. It is empty for an ordinary word.
     private var ends: [Int] = []
-    /// Characters of the longer pieces of the run; 0: a word has begun, or nothing.
+    /// The length in characters of the current run's longer n-grams; 0 for an ordinary word or between tokens.
     private var pieceLength = 0
-    /// The last places of a run in a question, which its longer pieces cover already. They are asked for only when a word
-    /// follows, which has to be as far away as in the text.
+    /// The short n-grams at the end of a run in a query, which the longer n-grams already cover. They are emitted only
+    /// if another token follows, so that its position is the same as in the document.
     private var owed: [[UInt8]] = []
 
     func cut(_ text: UnsafeRawBufferPointer, for purpose: Purpose, _ receive: Receiver) -> Int32 {
@@ -48,10 +49,10 @@ final class WordCutter {
         pieceLength = 0
     }
 
-    /// What is being cut.
+    /// The kind of input that is being tokenized.
     private enum Part {
         case typed, composed
-        /// What one character stands for: words may go on behind it.
+        /// The expansion of a single character. The current word may continue after it.
         case phrase
     }
 
@@ -59,17 +60,17 @@ final class WordCutter {
         _ text: UnsafeRawBufferPointer, as part: Part, _ purpose: Purpose, _ receive: Receiver
     ) -> Int32 {
         var isComposed = part != .typed
-        var place = 0
-        while place < text.count {
-            if part != .phrase, begun.isEmpty, owed.isEmpty, let end = Self.endOfPlainWord(text, from: place) {
-                let code = receive(UnsafeRawBufferPointer(rebasing: text[place..<end]), false)
+        var offset = 0
+        while offset < text.count {
+            if part != .phrase, begun.isEmpty, owed.isEmpty, let end = Self.endOfPlainWord(text, from: offset) {
+                let code = receive(UnsafeRawBufferPointer(rebasing: text[offset..<end]), false)
                 if code != 0 { return code }
-                place = end
+                offset = end
                 continue
             }
-            let byte = text[place]
+            let byte = text[offset]
             if byte < 0x80 {
-                place += 1
+                offset += 1
                 let folded = byte &- 0x41 < 26 ? byte | 0x20 : byte
                 if folded &- 0x61 < 26 || folded &- 0x30 < 10 {
                     if pieceLength > 0 {
@@ -77,8 +78,8 @@ final class WordCutter {
                         if code != 0 { return code }
                     }
                     begun.append(folded)
-                } else if !begun.isEmpty, pieceLength != 2 || !Self.isLineInsideRun(text, at: place - 1) {
-                    place += takeSign(text, at: place - 1)
+                } else if !begun.isEmpty, pieceLength != 2 || !Self.isLineInsideRun(text, at: offset - 1) {
+                    offset += takeSign(text, at: offset - 1)
                     let code = end(purpose, receive)
                     if code != 0 { return code }
                 }
@@ -86,7 +87,7 @@ final class WordCutter {
             }
             if !isComposed {
                 isComposed = true
-                let rest = UnsafeRawBufferPointer(rebasing: text[place...])
+                let rest = UnsafeRawBufferPointer(rebasing: text[offset...])
                 if let composed = Self.composed(rest) {
                     var composed = composed
                     return composed.withUTF8 {
@@ -94,46 +95,49 @@ final class WordCutter {
                     }
                 }
             }
-            let (value, length) = Self.scalar(text, at: place)
-            place += length
+            let (value, length) = Self.scalar(text, at: offset)
+            offset += length
             let code = take(value, purpose, receive)
             if code != 0 { return code }
         }
         return 0
     }
 
-    /// Most words are written as they are compared, and need not be copied.
-    /// - Returns: nil when no such word of two characters or more begins here.
-    private static func endOfPlainWord(_ text: UnsafeRawBufferPointer, from place: Int) -> Int? {
-        var end = place
+    /// Finds the end of a lowercase ASCII word. Most words are already normalized like this and need not be copied.
+    /// - Returns: nil if no such word of at least two characters starts here.
+    private static func endOfPlainWord(_ text: UnsafeRawBufferPointer, from offset: Int) -> Int? {
+        var end = offset
         while end < text.count, text[end] &- 0x61 < 26 || text[end] &- 0x30 < 10 { end += 1 }
-        guard end > place + 1 else { return nil }
+        guard end > offset + 1 else { return nil }
         return end == text.count || text[end] < 0x80 && text[end] &- 0x41 >= 26 ? end : nil
     }
 
-    /// Whether a line ends there and a text without blanks goes on behind it: mails and documents wrap it inside its words.
-    /// Alphabets are left out, because a single letter at the end of a line would no longer be found.
-    private static func isLineInsideRun(_ text: UnsafeRawBufferPointer, at place: Int) -> Bool {
-        var next = place
+    /// Whether there is a line break at `offset` and non-ASCII text continues after it. Emails and documents wrap CJK
+    /// text in the middle of words. The caller excludes alphabetic scripts, because a single letter at the end of a
+    /// line would no longer be found.
+    private static func isLineInsideRun(_ text: UnsafeRawBufferPointer, at offset: Int) -> Bool {
+        var next = offset
         if text[next] == 0x0D { next += 1 }
         guard next + 1 < text.count, text[next] == 0x0A else { return false }
         return text[next + 1] >= 0x80
     }
 
-    /// What belongs to a single letter before it: `C++`, `F#`. Nobody means a word by `i++`.
-    /// - Returns: further bytes that were taken.
-    private func takeSign(_ text: UnsafeRawBufferPointer, at place: Int) -> Int {
+    /// Appends the suffix of a one-letter word such as `C++` or `F#`. `++` is accepted only after `c`, because `i++` is
+    /// not a word.
+    /// - Returns: the number of additional bytes consumed.
+    private func takeSign(_ text: UnsafeRawBufferPointer, at offset: Int) -> Int {
         guard begun.count == 1, pieceLength == 0, begun[0] &- 0x61 < 26 else { return 0 }
-        let next = place + 1 < text.count ? text[place + 1] : 0x20
-        if begun[0] == UInt8(ascii: "c"), text[place] == UInt8(ascii: "+"), next == UInt8(ascii: "+") {
+        let next = offset + 1 < text.count ? text[offset + 1] : 0x20
+        if begun[0] == UInt8(ascii: "c"), text[offset] == UInt8(ascii: "+"), next == UInt8(ascii: "+") {
             begun += [UInt8(ascii: "+"), UInt8(ascii: "+")]
             return 1
         }
-        if text[place] == Self.numberSign, (next | 0x20) &- 0x61 >= 26 { begun.append(Self.numberSign) }
+        if text[offset] == Self.numberSign, (next | 0x20) &- 0x61 >= 26 { begun.append(Self.numberSign) }
         return 0
     }
 
-    /// - Returns: 0 for letters of words, nil for what is neither of a word nor of a run.
+    /// Returns the n-gram length for the scalar's script: 0 for letters of ordinary words, and nil if the scalar is not
+    /// part of a token.
     private func length(ofPiecesOf scalar: Unicode.Scalar) -> Int? {
         switch letters.kind(scalar.value) {
         case .letter: 0
@@ -166,13 +170,13 @@ final class WordCutter {
         return 0
     }
 
-    /// Hands on what has begun.
+    /// Emits the tokens of the current word or run.
     private func end(_ purpose: Purpose, _ receive: Receiver) -> Int32 {
         guard !begun.isEmpty else { return 0 }
         defer { forget() }
         if !owed.isEmpty {
-            for piece in owed {
-                let code = piece.withUnsafeBytes { receive($0, false) }
+            for ngram in owed {
+                let code = ngram.withUnsafeBytes { receive($0, false) }
                 if code != 0 { return code }
             }
             owed.removeAll(keepingCapacity: true)
@@ -215,17 +219,18 @@ final class WordCutter {
 
     // MARK: characters
 
-    /// What some keyboards and programs write as two characters is one to everybody else.
-    /// - Returns: nil when there is nothing to compose.
+    /// Applies Unicode composition, because some keyboards and programs write one character as two code points.
+    /// - Returns: nil if the text needs no composition.
     private static func composed(_ text: UnsafeRawBufferPointer) -> String? {
         var isNeeded = false
-        for place in text.indices where text[place] >= 0xC2 {
-            let next = place + 1 < text.count ? text[place + 1] : 0
-            let last = place + 2 < text.count ? text[place + 2] : 0
-            switch (text[place], next, last) {
-            // Old Japanese programs have letters of half the width, and marks behind them.
+        for offset in text.indices where text[offset] >= 0xC2 {
+            let next = offset + 1 < text.count ? text[offset + 1] : 0
+            let last = offset + 2 < text.count ? text[offset + 2] : 0
+            switch (text[offset], next, last) {
+            // Half-width katakana with separate voicing marks, as written by old Japanese programs.
             case (0xEF, 0xBE, 0x9E...0x9F): return ComposedText.compatible(String(decoding: text, as: UTF8.self))
-            // Accents; India and its neighbours; Burmese and Korean letters; Khmer; marks of Japanese voiced sounds.
+            // Combining accents, Indic and neighbouring scripts, Burmese, Hangul jamo, Khmer, and Japanese voicing
+            // marks.
             case (0xCC, _, _), (0xCD, 0x80...0xAF, _), (0xE0, _, _), (0xE1, 0x80...0x87, _), (0xE1, 0x9E...0x9F, _),
                 (0xE3, 0x82, 0x99...0x9A):
                 isNeeded = true
@@ -235,13 +240,14 @@ final class WordCutter {
         return isNeeded ? ComposedText.of(String(decoding: text, as: UTF8.self)) : nil
     }
 
-    /// - Returns: the character at a place, and its bytes; of what is no UTF-8, one byte that separates words.
-    private static func scalar(_ text: UnsafeRawBufferPointer, at place: Int) -> (value: UInt32, length: Int) {
-        let first = UInt32(text[place])
+    /// Decodes the scalar at `offset` and returns it with its length in bytes. Invalid UTF-8 is returned as a one-byte
+    /// space.
+    private static func scalar(_ text: UnsafeRawBufferPointer, at offset: Int) -> (value: UInt32, length: Int) {
+        let first = UInt32(text[offset])
         let length = first >= 0xF0 ? 4 : first >= 0xE0 ? 3 : 2
-        guard first >= 0xC2, place + length <= text.count else { return (0x20, 1) }
+        guard first >= 0xC2, offset + length <= text.count else { return (0x20, 1) }
         var value = first & (0xFF >> UInt32(length + 1))
-        for next in text[place + 1..<place + length] {
+        for next in text[offset + 1..<offset + length] {
             guard next & 0xC0 == 0x80 else { return (0x20, 1) }
             value = value << 6 | UInt32(next & 0x3F)
         }
@@ -250,10 +256,10 @@ final class WordCutter {
 }
 
 extension WordCutter {
-    /// The words of a question in its order.
-    func words(of question: String) -> [[UInt8]] {
-        var question = question
-        return question.withUTF8 { bytes in
+    /// Returns the tokens of a query, in order.
+    func words(of query: String) -> [[UInt8]] {
+        var query = query
+        return query.withUTF8 { bytes in
             var words: [[UInt8]] = []
             _ = cut(UnsafeRawBufferPointer(bytes), for: .question) { word, _ in
                 words.append(Array(word))
@@ -263,7 +269,7 @@ extension WordCutter {
         }
     }
 
-    /// A word as it was typed, and instead of a run without blanks the pieces that the index has of it.
+    /// Splits runs in scripts without spaces into the n-grams of the index, and leaves other words as they were typed.
     func pieces(of text: String) -> [String] {
         if ComposedText.isASCII(text) { return [text] }
         var pieces: [String] = []
@@ -283,7 +289,7 @@ extension WordCutter {
                 end()
                 runLength = length
             }
-            // What is no letter stays with its word, as the dash of a date does, and ends a run.
+            // A non-letter, such as the hyphen in a date, stays part of an ordinary word but ends a run.
             if length == nil, runLength > 0 {
                 end()
                 runLength = 0
@@ -295,7 +301,7 @@ extension WordCutter {
         return pieces
     }
 
-    /// The characters that are cut.
+    /// Returns the text's scalars after composition and expansion.
     private func spelledOut(_ text: String) -> [Unicode.Scalar] {
         var text = text
         let composed = text.withUTF8 { Self.composed(UnsafeRawBufferPointer($0)) } ?? text

@@ -1,45 +1,47 @@
 import CSQLite
 
-/// How well the words of a question stand in a row: `word_rank(memories_fts)`.
+/// Implements the FTS5 function `word_rank(memories_fts)`, the lexical score of the default ranking.
 ///
-/// The function is BM25 as in FTS5's own `rank`, with two differences. All forms of a word are one word, because a rare
-/// form of a common word is no rare word. And a long row loses less, because a note with small talk around the one
-/// number that was asked for is the answer all the same.
+/// It is BM25 as in FTS5's `rank`, with two differences. All forms of a word count as one term, because a rare form of
+/// a common word is not a rare term. Length normalization is also weaker, because a long, chatty note that contains the
+/// requested fact is still the right result.
 ///
-/// A row that a query found has its matches in the index. For a row asked for by its number the text is read, which
-/// costs less than to look it up in the list of every word. The caller says how common each word is, because FTS5 would
-/// read the list of every form again for each query.
+/// For a row found by a MATCH query, term frequencies come from the index. For a row selected by rowid, its text is
+/// tokenized, which is cheaper than searching every term's postings. The caller supplies the IDF weights, because FTS5
+/// would rescan the postings of every form for each query.
 final class WordRank {
-    /// One word of the question.
+    /// One term of the query.
     struct Word {
-        /// As they stand in the query, without quotes, in its order.
+        /// The term's forms without quotes, in the same order as in the FTS5 query.
         var forms: [String]
-        /// What one occurrence in a row of average length counts.
+        /// The score of one occurrence in a row of average length (the IDF).
         var weight: Double
     }
-    /// How soon a word that comes again stops counting (k1), and how much the length of the row counts (b).
+    /// The BM25 parameters k1 (term frequency saturation) and b (length normalization).
     private static let saturation = 1.2
     private static let lengthShare = 0.3
 
     private var words: [Word] = []
-    /// Cuts them for the index of words; nil: the former index does that itself.
+    /// The tokenizer of the current full-text index; nil for the old index, which tokenizes through FTS5.
     private var cutter: WordCutter?
-    /// This is the mean over all rows, in words. It is known from the first row of a query on.
+    /// The average number of tokens per row. Unless the caller supplies it, it is read at the first row of a query.
     private var averageLength: Double?
-    /// The words as the index cuts them; from the first text that is read.
+    /// The term frequency counter, created when the first text is read.
     private var counts: PhraseCounts?
-    /// Bytes of texts, since the words are these.
+    /// The bytes of text read for the current query.
     private var bytesRead = 0
-    /// A row that a query found may get any rank up to this one if its own is no higher. That spares looking up its length.
+    /// If a matched row's score cannot exceed this threshold, an upper bound is returned instead, which avoids looking
+    /// up the row's length.
     var rankOfNoInterest = -Double.infinity
-    /// Tells the length of a row that a query found, if that is known without a lookup.
+    /// Returns a matched row's token count if it is known without a lookup.
     var knownLength: (Int64) -> Int? = { _ in nil }
-    /// By word, in the row that is being ranked.
+    /// The frequency of each term in the row that is being scored.
     private var occurrences: [Int] = []
-    /// What reading texts has cost, in bytes: a text may begin long phrases with every word.
+    /// The cost of reading texts so far, in bytes. It includes phrase comparisons, because every token of a text could
+    /// start a long phrase.
     var readingCost: Int { bytesRead + (counts?.comparisons ?? 0) }
 
-    /// Makes the function known to a connection, which this object has to outlive.
+    /// Registers the function with a connection. This object must outlive the connection.
     func register(_ handle: OpaquePointer) -> Int32 {
         guard let fullText = mneme_sqlite_fts5(handle) else { return SQLITE_ERROR }
         return fullText.pointee.xCreateFunction(
@@ -56,21 +58,24 @@ final class WordRank {
             }, nil)
     }
 
-    /// Statements that are stepped within `body` weigh `words`.
+    /// Makes `word_rank` score against `words` for statements that are stepped within `body`.
     /// - Parameters:
-    ///   - cutter: of the index of words; nil for the former index.
-    ///   - averageLength: nil takes that of all rows.
+    ///   - segmenter: the tokenizer of the current full-text index; nil for the old index.
+    ///   - averageLength: the average number of tokens per row; nil uses the average of all rows.
     func with<Result>(
-        _ words: [Word], _ cutter: WordCutter?, averageLength: Double? = nil, _ body: () throws(StoreError) -> Result
+        _ words: [Word], _ segmenter: WordCutter?, averageLength: Double? = nil, _ body: () throws(StoreError) -> Result
     ) throws(StoreError) -> Result {
         self.words = words
-        self.cutter = cutter
+        self.cutter = segmenter
         self.averageLength = averageLength
         counts = nil
         bytesRead = 0
         rankOfNoInterest = -.infinity
         occurrences = Array(repeating: 0, count: words.count)
-        defer { (self.words, knownLength) = ([], { _ in nil }) }
+        defer {
+            self.words = []
+            knownLength = { _ in nil }
+        }
         return try body()
     }
 
@@ -78,31 +83,34 @@ final class WordRank {
         if averageLength == nil { averageLength = try row.averageLength() }
         guard row.isFound else { return try rankOfText(row) }
         var phrase: Int32 = 0
-        for place in words.indices {
+        for term in words.indices {
             var count = 0
-            for _ in 0..<words[place].forms.count {
+            for _ in 0..<words[term].forms.count {
                 count += try row.occurrences(ofPhrase: phrase)
                 phrase += 1
             }
-            occurrences[place] = count
+            occurrences[term] = count
         }
-        // The shorter a row, the higher its rank.
+        // Shorter rows score higher, so length 0 gives an upper bound.
         let rankMax = rank(occurrences, length: 0)
         if rankMax <= rankOfNoInterest { return rankMax }
         return rank(occurrences, length: try row.length(known: knownLength(row.number)))
     }
 
-    /// Whether `rank(ofColumnsOf:)` can be used: `word_rank` has read a row, and so knows the words and the average length.
+    /// Whether `rank(ofColumnsOf:)` can be used. That requires `word_rank` to have read one row, which initializes the
+    /// counter and the average length.
     var readsColumns: Bool { cutter != nil && counts != nil }
 
-    /// The rank that `word_rank` gives, without the cursor that FTS5 would open and close for each row.
-    /// - Parameter row: stands on title, content and tags.
+    /// Computes the same score as `word_rank`, without the cursor that FTS5 would open and close for each row.
+    /// - Parameter row: a statement whose current row has the columns title, content and tags.
     func rank(ofColumnsOf row: Statement) -> Double {
-        guard let cutter, var counts = counts.take() else { preconditionFailure("ask `readsColumns` first") }
+        guard let cutter, var counts = counts.take() else {
+            preconditionFailure("`readsColumns` must be true before this call")
+        }
         for column: Int32 in 0..<3 {
             row.withBytes(column) { text in
-                _ = cutter.cut(text, for: .text) { word, isBeside in
-                    counts.add(word, isBeside: isBeside)
+                _ = cutter.cut(text, for: .text) { word, isColocated in
+                    counts.add(word, isBeside: isColocated)
                     return 0
                 }
                 bytesRead += text.count
@@ -118,7 +126,7 @@ final class WordRank {
         return rank(keeping: &counts)
     }
 
-    /// Ranks what was counted, and keeps the counter for the next text.
+    /// Scores the counted frequencies, then clears the counter and stores it for the next text.
     private func rank(keeping counts: inout PhraseCounts) -> Double {
         let sum = rank(counts.occurrences, length: counts.length)
         counts.clear()
@@ -128,14 +136,14 @@ final class WordRank {
 
     private func takeCounts(_ row: MatchedRow) throws(FullTextError) -> PhraseCounts {
         if let counts {
-            // Not shared while it changes.
+            // Drop this reference, so that the counter is mutated without a copy.
             self.counts = nil
             return counts
         }
         var counts = PhraseCounts(words: words.count)
-        for (place, word) in words.enumerated() {
+        for (term, word) in words.enumerated() {
             for form in word.forms {
-                counts.look(for: try tokens(of: form, row), word: place)
+                counts.look(for: try tokens(of: form, row), word: term)
             }
         }
         return counts
@@ -149,9 +157,9 @@ final class WordRank {
     private func rank(_ occurrences: [Int], length: Int) -> Double {
         let damping =
             Self.saturation * (1 - Self.lengthShare + Self.lengthShare * Double(length) / (averageLength ?? 1))
-        return words.indices.reduce(0) { sum, place in
-            let count = Double(occurrences[place])
-            return sum + words[place].weight * count * (Self.saturation + 1) / (count + damping)
+        return words.indices.reduce(0) { sum, term in
+            let count = Double(occurrences[term])
+            return sum + words[term].weight * count * (Self.saturation + 1) / (count + damping)
         }
     }
 }

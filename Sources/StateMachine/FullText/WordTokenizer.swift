@@ -1,37 +1,40 @@
 import CSQLite
 
-/// `WordCutter` as FTS5 knows it.
+/// Registers `TextSegmenter` as an FTS5 tokenizer.
 ///
-/// The name of the tokenizer stands in the schema of every store. FTS5 keeps only the address of the cutter, so the
-/// cutter must live as long as the connection.
+/// The tokenizer's name is stored in every store's schema. FTS5 holds only an unretained pointer to the segmenter, so
+/// the segmenter must live as long as the connection.
 enum WordTokenizer {
-    /// With a number: another way to cut needs another index, and both are known while a store moves from one to the other.
+    /// The name is versioned, because different tokenization needs a new index, and both tokenizers must be registered
+    /// during the migration.
     static let name = "mneme_words_1"
 
-    static func register(_ handle: OpaquePointer, _ cutter: WordCutter) -> Int32 {
+    static func register(_ handle: OpaquePointer, _ segmenter: WordCutter) -> Int32 {
         guard let fullText = mneme_sqlite_fts5(handle) else { return SQLITE_ERROR }
         var methods = fts5_tokenizer(
-            xCreate: { cutter, _, _, tokenizer in
-                // One for all tables of the connection, which only one thread uses at a time.
-                tokenizer?.pointee = cutter.map { OpaquePointer($0) }
+            xCreate: { segmenter, _, _, tokenizer in
+                // All tables of the connection share one segmenter, which is safe because only one thread uses the
+                // connection at a time.
+                tokenizer?.pointee = segmenter.map { OpaquePointer($0) }
                 return SQLITE_OK
             },
             xDelete: { _ in },
             xTokenize: { tokenizer, context, flags, text, length, receive in
                 guard let tokenizer, let receive else { return SQLITE_ERROR }
-                let cutter = Unmanaged<WordCutter>.fromOpaque(UnsafeRawPointer(tokenizer)).takeUnretainedValue()
+                let segmenter = Unmanaged<WordCutter>.fromOpaque(UnsafeRawPointer(tokenizer)).takeUnretainedValue()
                 let bytes = UnsafeRawBufferPointer(start: text, count: text == nil ? 0 : Int(length))
-                var placeCount = 0
-                defer { cutter.placeCount &+= placeCount }
-                return cutter.cut(bytes, for: flags & FTS5_TOKENIZE_QUERY == 0 ? .text : .question) { word, isBeside in
-                    if !isBeside { placeCount += 1 }
-                    // Nobody asks for places in the text.
+                var positionCount = 0
+                defer { segmenter.placeCount &+= positionCount }
+                return segmenter.cut(bytes, for: flags & FTS5_TOKENIZE_QUERY == 0 ? .text : .question) {
+                    word, isColocated in
+                    if !isColocated { positionCount += 1 }
+                    // Byte offsets are passed as 0, because no query uses them.
                     return receive(
-                        context, isBeside ? FTS5_TOKEN_COLOCATED : 0,
+                        context, isColocated ? FTS5_TOKEN_COLOCATED : 0,
                         word.baseAddress?.assumingMemoryBound(to: CChar.self), Int32(clamping: word.count), 0, 0)
                 }
             })
         return fullText.pointee.xCreateTokenizer(
-            fullText, name, Unmanaged.passUnretained(cutter).toOpaque(), &methods, nil)
+            fullText, name, Unmanaged.passUnretained(segmenter).toOpaque(), &methods, nil)
     }
 }

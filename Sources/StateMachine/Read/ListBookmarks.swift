@@ -1,26 +1,27 @@
 import Synchronization
 
-/// Where recent pages of lists ended, so that the page at the next `offset` need not pass all rows before it again.
+/// Caches where recent list pages ended, so that a request for the next `offset` does not rescan all earlier rows.
 ///
-/// Without them, reading a list page by page costs the square of its length. A bookmark holds only for the state in
-/// which it was made, so it never changes an answer.
+/// Without this cache, paging through a list takes quadratic time. A bookmark is valid only for the applied index at
+/// which it was created, so it never changes a result.
 final class ListBookmarks: Sendable {
     struct Place: Hashable {
-        /// What decides which rows are in the list, as bytes, because SQL tells apart what Unicode calls the same.
+        /// The list's filter conditions. They are compared as bytes, because SQL distinguishes canonically equivalent
+        /// strings.
         var conditions: [[UInt8]]
         var appliedIndex: UInt64
-        /// Rows before it.
+        /// The number of rows before the bookmark.
         var offset: Int
     }
     struct Bookmark {
-        /// The row before the place.
+        /// The last row before the bookmark's offset.
         var last: ListPosition
-        /// The reader's time, which decided what had expired.
+        /// The time of the read, which determined the rows that counted as expired.
         var now: String
     }
-    /// Before this offset, passing the rows costs no more than a page.
+    /// Smaller offsets are not bookmarked, because skipping that many rows costs no more than reading a page.
     static let offsetMin = 100
-    /// Each reader of a list needs one. The oldest gives way.
+    /// Maximum number of bookmarks. Each client that pages through a list needs one. The oldest is evicted first.
     private static let countMax = 32
 
     private let kept = Mutex<[(place: Place, bookmark: Bookmark)]>([])
@@ -36,23 +37,23 @@ final class ListBookmarks: Sendable {
 }
 
 extension StoreReader {
-    /// The rows of a list, from a bookmark on if there is one.
-    /// - Parameter rows: finds them by the query's cursor or offset.
+    /// Returns the row numbers of a list page, starting from a bookmark if there is one.
+    /// - Parameter rows: runs the query from its cursor or offset.
     func bookmarked(
         _ query: ListQuery, now: String, rows: (ListQuery) throws(StoreError) -> [Int64]
     ) throws(StoreError) -> [Int64] {
         guard query.after == nil, query.offset >= ListBookmarks.offsetMin else { return try rows(query) }
-        var place = ListBookmarks.Place(
+        var key = ListBookmarks.Place(
             conditions: conditions(of: query, now: "").bytes, appliedIndex: appliedIndex, offset: query.offset)
         var query = query
-        if let bookmark = index.listBookmarks[place], try !expiresAny(between: bookmark.now, and: now) {
+        if let bookmark = index.listBookmarks[key], try !expiresAny(between: bookmark.now, and: now) {
             query.after = bookmark.last
             query.offset = 0
         }
         let found = try rows(query)
         guard let last = try found.last.flatMap(position(of:)) else { return found }
-        place.offset += found.count
-        index.listBookmarks.add(ListBookmarks.Bookmark(last: last, now: now), at: place)
+        key.offset += found.count
+        index.listBookmarks.add(ListBookmarks.Bookmark(last: last, now: now), at: key)
         return found
     }
 

@@ -1,11 +1,11 @@
-/// Namespaces as paths: ancestors and depth.
+/// Treats namespaces as slash-separated paths.
 ///
-/// Paths are never normalised: `a//b` stays what the caller said.
+/// Paths are never normalized: `a//b` stays as the caller wrote it.
 enum NamespacePath {
-    /// Deeper paths than validation admits are cut here, so that hostile text costs nothing.
+    /// Limits the work for hostile input. Validation already rejects paths this deep.
     static let ancestorsMax = 64
 
-    /// `a/b/c` gives `a/b/c`, `a/b`, `a`; the empty text gives none.
+    /// Returns the path and its ancestors: `a/b/c` gives `a/b/c`, `a/b` and `a`. An empty path gives none.
     static func ancestors(_ path: String) -> [String] {
         var result: [String] = []
         var rest = path[...]

@@ -1,21 +1,22 @@
 import CSQLite
 import Synchronization
 
-/// One state of the store, kept beyond the read that saw it, so that a large answer can be made piece by piece.
+/// A read that keeps one state of the store open, so that a large response can be streamed in chunks.
 ///
-/// It is an open read transaction on a connection that has left the pool, and ends with its last reference. It costs
-/// almost no memory, but SQLite cannot reuse its write-ahead file meanwhile, so number and growth are bounded.
+/// It is an open read transaction on a connection taken out of the pool, and ends when its last reference is released.
+/// It uses almost no memory, but it stops SQLite from reusing the WAL, so both the number of pinned reads and the WAL's
+/// growth are limited.
 public final class PinnedRead: Sendable {
     private final class Kept: @unchecked Sendable {
-        // Sendable: a read sets `State.lastUse` to nil while it has the connection, so no second one can begin. The
-        // read that pins hands the `PinnedRead` to others only by returning.
+        // Sendable: a read sets `State.lastUse` to nil while it uses the connection, so a second read cannot start. The
+        // read that creates the `PinnedRead` shares it only by returning it.
         let reader: StoreReader
         init(_ reader: StoreReader) { self.reader = reader }
     }
     private struct State {
-        /// The failure says why the state was given up.
+        /// The pinned reader, or the reason why the read was aborted.
         var kept: Result<Kept, StoreError>
-        /// It is nil while a read runs.
+        /// When the last read ended; nil while a read is running.
         var lastUse: ContinuousClock.Instant? = .now
     }
     private let state: Mutex<State>
@@ -26,13 +27,13 @@ public final class PinnedRead: Sendable {
         agentID = reader.agentID
     }
 
-    /// Runs `body` on the kept state. Calls must not overlap.
-    /// - Throws: also when the state was given up.
+    /// Runs `body` on the pinned state. Calls must not overlap.
+    /// - Throws: the error of `body`, or an error if the pinned read was aborted.
     public func read<Value>(
         until interruption: ReadInterruption? = nil, _ body: (StoreReader) throws(StoreError) -> Value
     ) throws(StoreError) -> Value {
         let kept = state.withLock { state in
-            precondition(state.lastUse != nil, "a pinned state is read by one thread at a time")
+            precondition(state.lastUse != nil, "concurrent reads of one pinned state")
             state.lastUse = nil
             return state.kept
         }
@@ -43,14 +44,15 @@ public final class PinnedRead: Sendable {
     fileprivate var idleTime: Duration { state.withLock { $0.lastUse?.duration(to: .now) ?? .zero } }
 
     fileprivate func end(because reason: String) {
-        state.withLock { $0.kept = .failure(StoreError(doing: "go on with a large answer", message: reason)) }
+        state.withLock { $0.kept = .failure(StoreError(doing: "continue a streamed response", message: reason)) }
     }
 }
 
-/// The pinned reads of one store.
+/// Tracks and limits the pinned reads of one store.
 ///
-/// Short reads that overlap keep the write-ahead file growing just as one long read does. So at half of its bound the
-/// pins drain: no new one is made until the last has ended, and a checkpoint has let the file begin again.
+/// Overlapping short pins keep the WAL growing just as one long pin does. When the WAL reaches half of its limit the
+/// pins are therefore drained: no new pin is accepted until the last one has ended and a checkpoint has restarted the
+/// WAL.
 final class PinnedReads: Sendable {
     private struct Entry {
         weak var read: PinnedRead?
@@ -61,9 +63,10 @@ final class PinnedReads: Sendable {
         var drainedAt: ContinuousClock.Instant?
         var reads: [PinnedRead] { entries.compactMap(\.read) }
     }
-    /// A read that was not used for this long gives way when it keeps a new one waiting.
+    /// A pinned read that has been idle for this long is aborted if it blocks a new one.
     private static let idleTimeMax = Duration.seconds(3)
-    /// The checkpoint comes with the next write. Where none comes for this long, nothing grows either.
+    /// How long to wait for a checkpoint after draining. The next write triggers one; without writes the WAL does not
+    /// grow.
     private static let checkpointWait = Duration.milliseconds(500)
 
     private let options: StoreOptions
@@ -80,14 +83,17 @@ final class PinnedReads: Sendable {
             state.drainedAt = nil
             return state.isDraining
         }
-        if isPinned, walBytes > options.pinnedWALBytesMax { endAll(because: "too much was written while it was sent") }
+        if isPinned, walBytes > options.pinnedWALBytesMax {
+            endAll(because: "too much data was written while the response was being sent")
+        }
     }
 
     func endAll(because reason: String) {
         for entry in state.withLock({ exchange(&$0.entries, with: []) }) { entry.read?.end(because: reason) }
     }
 
-    /// The idlest read of an agent that has more than half of them, and at least two more than the newcomer.
+    /// Returns the longest-idle read of an agent that holds more than half of all pinned reads and at least two more
+    /// than `newcomer`.
     private static func overShare(in reads: [PinnedRead], for newcomer: String?) -> PinnedRead? {
         let byAgent = Dictionary(grouping: reads, by: \.agentID)
         let least = max(reads.count / 2, (byAgent[newcomer]?.count ?? 0) + 1)
@@ -101,13 +107,15 @@ final class PinnedReads: Sendable {
             if !state.isDraining, reads.count >= options.pinnedReadsMax,
                 let excess = Self.overShare(in: reads, for: pinned.agentID)
             {
-                excess.end(because: "its agent had more than half of the large answers, and another one waited")
+                excess.end(
+                    because:
+                        "its agent held more than half of all streamed responses while another response was waiting")
                 reads.removeAll { $0 === excess }
             }
             while reads.count >= (state.isDraining ? 1 : options.pinnedReadsMax) {
                 guard let idlest = reads.max(by: { $0.idleTime < $1.idleTime }), idlest.idleTime > Self.idleTimeMax
                 else { return false }
-                idlest.end(because: "its client had stopped reading, and another one waited")
+                idlest.end(because: "its client stopped reading while another response was waiting")
                 reads.removeAll { $0 === idlest }
             }
             if state.isDraining {
@@ -123,13 +131,13 @@ final class PinnedReads: Sendable {
 }
 
 extension StoreReader {
-    /// Keeps this state for later reads. A read can be pinned once.
-    /// - Returns: nil when no further state can be kept now.
+    /// Pins this reader's state for later reads. A reader can be pinned only once.
+    /// - Returns: nil if no further read can be pinned at the moment.
     public func pin() throws(StoreError) -> PinnedRead? {
         let pinned = PinnedRead(self)
         guard let loan, !loan.reader.isPinned, loan.pins.admit(pinned) else { return nil }
         loan.reader.isPinned = true
-        // Rows are read once and in order from here on, so a cache would only take memory.
+        // From here on, rows are read once and in order, so a page cache would only waste memory.
         try database.execute("PRAGMA cache_size = -128")
         sqlite3_db_release_memory(database.handle)
         return pinned

@@ -1,16 +1,17 @@
-// What can be asked of the store, and what it answers.
+// The query and result types of the store's reads.
 //
-// These are plain values. Each interface applies its own defaults and limits.
+// These are plain values. Each API applies its own defaults and limits.
 
-/// The answer to an id or a prefix of one.
+/// The result of looking up a memory by id or id prefix.
 public enum MemoryLookup: Hashable, Sendable {
     case found(Memory)
     case notFound
-    /// Several ids begin with it, ignoring ASCII case; at most `StoreReader.ambiguousIDsMax` of them, in order.
+    /// Several ids have the prefix, ignoring ASCII case. It lists at most `StoreReader.ambiguousIDsMax` of them,
+    /// sorted.
     case ambiguous([String])
 }
 
-/// A row's place in the order of lists.
+/// A row's position in the list order, used as a pagination cursor.
 public struct ListPosition: Hashable, Sendable {
     public var priority: Int
     public var updatedAt: String
@@ -22,8 +23,9 @@ public struct ListPosition: Hashable, Sendable {
     }
 }
 
+/// The filters and page of a request to list memories.
 public struct ListQuery: Hashable, Sendable {
-    /// Exact; no subtree.
+    /// Matches exactly this namespace, not its descendants.
     public var namespace: String?
     public var tier: Tier?
     public var limit: Int
@@ -32,17 +34,17 @@ public struct ListQuery: Hashable, Sendable {
     /// Inclusive bounds on `created_at`, compared as text.
     public var since: String?
     public var until: String?
-    /// One tag, compared exactly.
+    /// A tag that the memory must have, compared exactly.
     public var tag: String?
-    /// Author, as in `metadata.agent_id`.
+    /// Filters by author (`metadata.agent_id`).
     public var agentID: String?
-    /// Only what comes behind this row; for pages that neither skip nor repeat.
+    /// Returns only rows after this cursor, so that pages neither skip nor repeat rows.
     public var after: ListPosition?
-    /// The title, or `metadata.topic`.
+    /// Matches the title or `metadata.topic`.
     public var topic: String?
-    /// Only what was never recalled.
+    /// Returns only memories that have never been recalled.
     public var isUnreadOnly = false
-    /// Messages are left out, but for those in this namespace.
+    /// If set, messages are excluded unless they are in this namespace.
     public var onlyInbox: String?
     public init(
         namespace: String? = nil, tier: Tier? = nil, limit: Int = 20, offset: Int = 0, minPriority: Int? = nil,
@@ -62,6 +64,7 @@ public struct ListQuery: Hashable, Sendable {
     }
 }
 
+/// The text and filters of a full-text search.
 public struct SearchQuery: Hashable, Sendable {
     /// Free text; all words must occur.
     public var text: String
@@ -73,7 +76,7 @@ public struct SearchQuery: Hashable, Sendable {
     public var until: String?
     public var tag: String?
     public var agentID: String?
-    /// A namespace position; rows that are not visible from there are left out.
+    /// The viewing namespace. Rows that are not visible from it are excluded.
     public var asAgent: String?
     public init(
         text: String, namespace: String? = nil, tier: Tier? = nil, limit: Int = 20, minPriority: Int? = nil,
@@ -92,7 +95,7 @@ public struct SearchQuery: Hashable, Sendable {
     }
 }
 
-/// Counts include rows past their expiry that nobody has collected yet.
+/// Store statistics. The counts include expired rows that have not been garbage-collected yet.
 public struct StoreStats: Hashable, Sendable {
     public struct NamespaceCount: Hashable, Sendable {
         public var namespace: String
@@ -110,11 +113,11 @@ public struct StoreStats: Hashable, Sendable {
             self.count = count
         }
     }
-    /// Largest first, then by name.
+    /// Sorted by descending count, then by name.
     public var byNamespace: [NamespaceCount]
-    /// Largest first, then by name; tiers without rows are left out.
+    /// Sorted by descending count, then by name. Empty tiers are omitted.
     public var byTier: [TierCount]
-    /// Main database file only, without what the last checkpoint has not moved there yet.
+    /// The size of the main database file, excluding data that is still only in the WAL.
     public var databaseSizeBytes: UInt64
     /// Live rows that expire within an hour.
     public var expiringSoon: Int

@@ -1,6 +1,7 @@
-/// Conditions of a query with their arguments in step.
+/// Builds the conditions of a WHERE clause together with their bound arguments.
 ///
-/// The SQL is composed of fixed parts. A caller's text goes in only as an argument, so that it cannot inject SQL.
+/// The SQL consists of fixed fragments. Caller-supplied text is passed only as an argument, which prevents SQL
+/// injection.
 struct QueryParts {
     enum Argument {
         case text(String)
@@ -11,7 +12,8 @@ struct QueryParts {
     private(set) var conditions: [String] = []
     private(set) var arguments: [Argument] = []
 
-    /// - Parameter condition: one `?` for each argument, in order.
+    /// Adds a condition.
+    /// - Parameter condition: SQL with one `?` for each argument, in order.
     mutating func require(_ condition: String, _ arguments: Argument...) { require(condition, with: arguments) }
 
     mutating func require(_ condition: String, with arguments: [Argument]) {
@@ -26,7 +28,7 @@ struct QueryParts {
 
     var whereClause: String { conditions.isEmpty ? "" : "WHERE " + conditions.joined(separator: " AND ") }
 
-    /// Equal for the same conditions with the same arguments.
+    /// A cache key that is equal for the same conditions with the same arguments.
     var bytes: [[UInt8]] {
         let values = arguments.map { argument in
             switch argument {
@@ -55,11 +57,11 @@ struct QueryParts {
         if let agentID { require("memories.agent_id = ?", .text(agentID)) }
     }
 
-    /// However its letters were composed when it was typed.
+    /// Requires a tag, in any Unicode normalization form.
     mutating func requireTag(_ tag: String) {
         let variants = ComposedText.variants(of: tag)
-        let places = variants.map { _ in "?" }.joined(separator: ", ")
-        conditions.append("EXISTS (SELECT 1 FROM json_each(memories.tags) WHERE json_each.value IN (\(places)))")
+        let placeholders = variants.map { _ in "?" }.joined(separator: ", ")
+        conditions.append("EXISTS (SELECT 1 FROM json_each(memories.tags) WHERE json_each.value IN (\(placeholders)))")
         arguments += variants.map { .text($0) }
     }
 }

@@ -1,14 +1,14 @@
 import CSQLite
 
-/// Breaks a read off in the middle of a query, by SQLite's progress handler.
+/// Cancels a read in the middle of a query, using SQLite's progress handler.
 ///
-/// It is used by the one thread that reads.
+/// Only the reading thread may use it.
 public final class ReadInterruption {
     private let isDue: () -> Bool
-    /// The read was broken off. Whatever it returned or threw must be dropped.
+    /// Whether the read was interrupted. If so, its result or error must be discarded.
     public private(set) var hasFired = false
 
-    /// - Parameter isDue: is asked every few microseconds while SQLite works; true ends the read.
+    /// - Parameter isDue: polled every few microseconds while SQLite is running. Returning true interrupts the read.
     public init(isDue: @escaping () -> Bool) { self.isDue = isDue }
 
     fileprivate func ask() -> Int32 {
@@ -18,10 +18,12 @@ public final class ReadInterruption {
 }
 
 extension StoreReader {
-    /// SQLite counts these over all runs of a statement, so a loop of small queries is broken off too.
+    /// Virtual machine instructions between polls. SQLite counts them across all runs of a statement, so a loop of
+    /// small queries is interrupted too.
     private static let instructionsPerAsk: Int32 = 400
 
-    /// A reading statement that is interrupted leaves its transaction open, so the state can be read again.
+    /// Runs `body` with the interruption installed. An interrupted read statement leaves its transaction open, so the
+    /// same state can be read again.
     func run<Result>(
         until interruption: ReadInterruption?, _ body: (StoreReader) throws(StoreError) -> Result
     ) throws(StoreError) -> Result {

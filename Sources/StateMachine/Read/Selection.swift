@@ -1,17 +1,18 @@
-// Rows that were chosen but not read yet. A page of large memories can be far larger than what one request may hold,
-// so choosing and reading are apart. A selection holds only for the state in which it was made.
+// Lazily loaded query results. A page of large memories can far exceed the memory budget of one request, so selecting
+// rows is separate from loading them. A selection is valid only for the state in which it was made.
 
-/// A row that knows roughly how much memory it takes.
+/// A row that can estimate its size in memory.
 public protocol WeighedRow: Sendable {
     var weightBytes: Int { get }
 }
 
-/// Where the reading of some rows stands. It never changes, so a read that was broken off can be repeated.
+/// A position in a sequence of rows. It is immutable, so an interrupted read can be retried.
 public struct RowCursor<Row: Sendable>: Sendable {
-    /// Reads rows until they weigh about so many bytes. `rest` is nil behind the last row.
+    /// Reads rows until their estimated size reaches `bytesMax`. `rest` is nil after the last row.
     public let next: @Sendable (StoreReader, _ bytesMax: Int) throws(StoreError) -> (rows: [Row], rest: RowCursor?)
 }
 
+/// The row numbers that a query selected, with a function that loads each row on demand.
 public struct Selection<Row: WeighedRow>: Sendable {
     fileprivate var numbers: ArraySlice<Int64>
     fileprivate let load: @Sendable (StoreReader, Int64) throws(StoreError) -> Row
@@ -32,18 +33,20 @@ public struct Selection<Row: WeighedRow>: Sendable {
         }
     }
 
+    /// Loads the last selected row, or returns nil if the selection is empty.
     public func last(_ reader: StoreReader) throws(StoreError) -> Row? {
         guard let number = numbers.last else { return nil }
         return try load(reader, number)
     }
 
-    /// Looks at one row at a time, and keeps none of them in memory.
+    /// Filters the selection by loading one row at a time, without retaining any of them.
     public func filter(_ reader: StoreReader, _ isKept: (Row) -> Bool) throws(StoreError) -> Selection {
         var kept = Selection(numbers: [], load: load)
         for number in numbers where isKept(try load(reader, number)) { kept.numbers.append(number) }
         return kept
     }
 
+    /// Returns a selection that applies `change` to each row as it is loaded.
     public func map(_ change: @escaping @Sendable (Row) -> Row) -> Selection {
         Selection(numbers: numbers) { [load] (reader, number) throws(StoreError) in change(try load(reader, number)) }
     }
@@ -52,20 +55,20 @@ public struct Selection<Row: WeighedRow>: Sendable {
 }
 
 extension StoreReader {
-    /// The rows of `list`.
+    /// Selects the rows that `list` would return, without loading them.
     public func select(_ query: ListQuery, now: String) throws(StoreError) -> Selection<Memory> {
         selection(try rowNumbers(query, now: now))
     }
 
-    /// The rows of `search`.
+    /// Selects the rows that `search` would return, without loading them.
     public func select(_ query: SearchQuery, now: String) throws(StoreError) -> Selection<Memory> {
         selection(try rowNumbers(query, now: now))
     }
 
-    /// All live memories, by creation.
+    /// Selects all unexpired memories in creation order.
     public func selectLive(now: String) throws(StoreError) -> Selection<Memory> { selection(try exportOrder(now: now)) }
 
-    /// The rows of `archived`.
+    /// Selects the rows that `archived` would return, without loading them.
     public func selectArchived(
         namespace: String?, limit: Int, offset: Int, after: (archivedAt: String, id: String)?
     ) throws(StoreError) -> Selection<ArchivedMemory> {
@@ -75,7 +78,7 @@ extension StoreReader {
         }
     }
 
-    /// The rows of `pendingActions`.
+    /// Selects the rows that `pendingActions` would return, without loading them.
     public func selectPending(
         status: String?, limit: Int, before: Int64?
     ) throws(StoreError) -> Selection<PendingAction> {
@@ -97,7 +100,8 @@ extension StoreReader {
             defer { statement.reset() }
             try statement.bind(1, number)
             guard try statement.step() else {
-                throw StoreError(doing: "read row \(number)", message: "an index names it, but it is missing")
+                throw StoreError(
+                    doing: "read row \(number)", message: "an index refers to the row, but it does not exist")
             }
             return try make(statement)
         }

@@ -1,15 +1,17 @@
-// The content of whole tables as digests, and row by row, for whoever compares nodes.
+// Per-table and per-row digests, for comparing the content of nodes.
 //
-// These queries read everything, so they are for an operator and not for the way of a request. They never
-// give out what a row holds: digests only.
+// These queries scan whole tables, so they are for operators, not for ordinary requests. They return only keys and
+// digests, never the content of a row.
 
+/// The row count and content digest of one table.
 public struct TableDigest: Hashable, Sendable {
     public var table: String
     public var rows: Int
-    /// SHA-256 over all columns of all rows in the order of the key.
+    /// SHA-256 over all columns of all rows, in key order.
     public var digest: [UInt8]
 }
 
+/// The key and content digest of one row.
 public struct RowDigest: Hashable, Sendable {
     /// The key's columns as a JSON array.
     public var key: String
@@ -17,9 +19,10 @@ public struct RowDigest: Hashable, Sendable {
 }
 
 extension StoreReader {
-    /// Rows of one page of row digests at most.
+    /// Maximum number of row digests in one page.
     public static let rowDigestsMax = 10_000
 
+    /// Computes the digest of every replicated table.
     public func tableDigests() throws(StoreError) -> [TableDigest] {
         var found: [TableDigest] = []
         for (table, key) in tables {
@@ -40,8 +43,8 @@ extension StoreReader {
         return found
     }
 
-    /// A page of one table in the order of its key.
-    /// - Returns: nil when there is no such table.
+    /// Returns one page of a table's row digests, in key order.
+    /// - Returns: nil if there is no such table.
     public func rowDigests(of table: String, offset: Int, limit: Int) throws(StoreError) -> [RowDigest]? {
         guard let key = tables.first(where: { $0.table == table })?.key else { return nil }
         let columns = key.split(separator: ",").map { $0.split(separator: " ").joined() }

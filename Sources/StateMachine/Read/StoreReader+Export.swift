@@ -1,26 +1,27 @@
-// Everything beside the live memories, as the rows of an export. Each list is read by its key, so it can be of any size.
+// Exports everything other than the live memories. Each list is read with keyset pagination, so it can be of any size.
 
 import JSON
 
+/// One element of an exported list.
 public struct ExportedRow: WeighedRow {
     /// The JSON text of an object.
     public var text: String
     public var weightBytes: Int { text.utf8.count }
 }
 
-/// One query whose rows go into a list.
+/// A query that contributes rows to an exported list.
 private struct ExportSource: Sendable {
     typealias Form = @Sendable (Statement, StoreReader) throws(StoreError) -> JSONObject
 
     var table: String
     var columns: String
-    /// The first columns, by which the rows are ordered.
+    /// The leading columns, which define the row order and the pagination key.
     var key: [String]
     var parts = QueryParts()
     var isDescending = false
     var form: Form
 
-    /// The columns are texts and keep their names; those that are null are left out.
+    /// Exports each column as a string member with the column's name. NULL columns are omitted.
     init(_ table: Table, joining joined: String = "", adding more: [String] = []) {
         let names = table.columns + more
         self.table = table.name + joined
@@ -28,8 +29,8 @@ private struct ExportSource: Sendable {
         key = Array(names.prefix(table.keyCount))
         form = { (statement, _) throws(StoreError) in
             var object = JSONObject()
-            for (place, name) in names.enumerated() {
-                object[name] = statement.optionalText(Int32(place)).map { .string($0) }
+            for (column, name) in names.enumerated() {
+                object[name] = statement.optionalText(Int32(column)).map { .string($0) }
             }
             return object
         }
@@ -42,7 +43,7 @@ private struct ExportSource: Sendable {
                 let statement = try source.statement(after: last, reader)
                 defer { statement.reset() }
                 while try statement.step() {
-                    // A rest is given only when it has a row, so that no piece of an answer is empty.
+                    // Return a continuation only when another row exists, so that no chunk of the response is empty.
                     if bytes >= bytesMax { return (rows, cursor(left, after: last)) }
                     let row = ExportedRow(text: try source.form(statement, reader).text)
                     rows.append(row)
@@ -72,10 +73,10 @@ private struct ExportSource: Sendable {
 }
 
 extension StoreReader {
-    /// The lists by their names in an export.
+    /// Returns a cursor for each exported list, keyed by the list's name in the export.
     /// - Parameters:
-    ///   - withSubscriptions: they hold the keys with which deliveries are signed.
-    ///   - agent: gets its own signers, even if the list of agents is out of its reach.
+    ///   - withSubscriptions: whether to include subscriptions, which contain the keys that sign webhook deliveries.
+    ///   - agent: this agent's own signers are included even if it may not read the agents' namespace.
     public func exportLists(
         now: String, withSubscriptions: Bool, agent: String = ""
     ) -> [String: RowCursor<ExportedRow>] {
@@ -101,11 +102,11 @@ extension StoreReader {
             standards = ExportSource(.standards, joining: " LEFT JOIN stewards USING (namespace)", adding: ["agent_id"])
             lists["archived_links"]?.append(visible(ExportSource(.archivedLinks), ends))
             lists["link_history"] = [visible(ExportSource(.linkHistory), ends)]
-            var lives = visible(ExportSource(.setLives), ["memory_id"])
-            lives.parts.require(
+            var expiries = visible(ExportSource(.setLives), ["memory_id"])
+            expiries.parts.require(
                 "expires_at > ? AND expires_at = (SELECT expires_at FROM memories WHERE \(QueryParts.hasID("memory_id")))",
                 .text(now))
-            lists["set_lives"] = [lives]
+            lists["set_lives"] = [expiries]
         }
         if hasKeys {
             lists["signers"] = [signerSource(for: agent)]
@@ -121,7 +122,8 @@ extension StoreReader {
         return lists.mapValues { ExportSource.cursor($0[...]) }
     }
 
-    /// What has expired and is not collected yet moves as if it were.
+    /// The sources of the `archived` list. Expired memories that are not yet garbage-collected are exported as if they
+    /// had been archived.
     private func archiveSources(now: String) -> [ExportSource] {
         @Sendable func object(_ memory: Memory, at: String, reason: String) -> JSONObject {
             var object = memory.jsonObject
@@ -137,7 +139,8 @@ extension StoreReader {
             return object(row.memory, at: row.archivedAt, reason: row.reason)
         }
         (expired.table, expired.columns, expired.key) = ("memories", MemoryRow.columns, ["row"])
-        // The plus keeps SQLite from collecting all expired rows anew for every piece.
+        // The unary plus disables the expiry index. Otherwise SQLite would collect all expired rows again for every
+        // chunk.
         expired.parts.require("+expires_at <= ?", .text(now))
         expired.parts.requireVisible(from: sight)
         expired.form = { (statement, _) throws(StoreError) in

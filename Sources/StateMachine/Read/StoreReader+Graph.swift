@@ -1,17 +1,18 @@
-// Links, timelines and walks over the graph.
+// Queries on the link graph: links, timelines and traversals.
 //
-// The cost of a walk must stay within its bounds, whatever the shape of the graph.
+// The cost of a traversal must stay within its limits for any shape of graph.
 
+/// A directed relation between two memories.
 public struct Link: Hashable, Sendable {
     public var sourceID: String
     public var targetID: String
     public var relation: String
     public var createdAt: String
-    /// Apply has checked it.
+    /// The link's signature, which was verified when the link was applied.
     public var signature: MemorySignature?
 }
 
-/// A link with its span of validity and what it leads to.
+/// A link reached by a traversal, with its validity interval and its target's title and namespace.
 public struct GraphStep: Hashable, Sendable {
     public var targetID: String
     public var relation: String
@@ -21,11 +22,12 @@ public struct GraphStep: Hashable, Sendable {
     public var observedBy: String?
     public var title: String
     public var targetNamespace: String
-    /// Ids from the source to the target; one step long in a timeline.
+    /// The ids from the source to the target. In a timeline the path is always a single link.
     public var path: [String]
     public var depth: Int { path.count - 1 }
 }
 
+/// The parameters of a graph traversal.
 public struct GraphQuery: Hashable, Sendable {
     public var sourceID: String
     /// 1 to `StoreReader.graphDepthMax`.
@@ -48,14 +50,14 @@ public struct GraphQuery: Hashable, Sendable {
 
 extension StoreReader {
     public static let graphDepthMax = 5
-    /// Steps of one walk at most; a graph whose paths multiply beyond it is cut there.
+    /// Maximum number of steps in one traversal. The traversal is truncated if the graph has more paths.
     public static let graphStepsMax = 50_000
 
-    /// Links of one memory that are given out at most; an import can bring any number.
+    /// Maximum number of links returned for one memory. An import can create any number of them.
     public static let linksMax = 10_000
 
-    /// The links in both directions, oldest first.
-    /// - Parameter limit: must be a constant, because each value is a prepared statement of its own.
+    /// Returns a memory's incoming and outgoing links, oldest first.
+    /// - Parameter limit: must be a constant, because each distinct value creates another prepared statement.
     public func links(of id: String, limit: Int = StoreReader.linksMax) throws(StoreError) -> [Link] {
         var ends = QueryParts()
         ends.requireVisible(from: sight, ids: ["source_id", "target_id"])
@@ -76,14 +78,15 @@ extension StoreReader {
         return try withSignatures(found)
     }
 
-    /// nil when there are as many as `limit`. Hidden links count too, because each would have to be looked at.
+    /// Returns a memory's links, or nil if it has `limit` or more. Links hidden from this reader count too, because
+    /// each would have to be examined.
     public func fewLinks(of id: String, limit: Int) throws(StoreError) -> [Link]? {
         let all = try confined(to: nil).links(of: id, limit: limit)
         guard all.count < limit else { return nil }
         return namespaces == nil || all.isEmpty ? all : try links(of: id, limit: limit)
     }
 
-    /// Links from a memory by the beginning of their validity; those that ended are among them.
+    /// Returns a memory's outgoing links ordered by `valid_from`, including links that are no longer valid.
     public func timeline(
         of sourceID: String, since: String?, until: String?, limit: Int
     ) throws(StoreError) -> [GraphStep] {
@@ -106,8 +109,8 @@ extension StoreReader {
         return found
     }
 
-    /// Walks outwards level by level. Every row of a level comes before those of the next, so the walk ends with the
-    /// level that fills the answer.
+    /// Traverses outgoing links breadth-first. Results are ordered by depth, so the traversal stops at the level that
+    /// reaches the limit.
     public func walk(_ query: GraphQuery) throws(StoreError) -> [GraphStep] {
         guard query.limit > 0 else { return [] }
         var known: [String: [GraphStep]] = [:]
@@ -140,7 +143,8 @@ extension StoreReader {
         return Array(found.prefix(query.limit))
     }
 
-    /// What to select from for the links of a memory together with their earlier spans. Most memories have none.
+    /// Returns the FROM expression for a memory's links, including their earlier validity intervals if it has any. Most
+    /// memories have none.
     private func spans(from id: String) throws(StoreError) -> String {
         guard hasRules else { return "links" }
         let history = try database.statement("SELECT 1 FROM link_history WHERE source_id = ? LIMIT 1")
@@ -209,7 +213,8 @@ extension GraphStep {
         self.path = path + [targetID]
     }
 
-    /// The first steps in order. A level may be many times what is asked for, and only what can still count is sorted.
+    /// Returns the first `count` steps in sort order. A level can be many times larger than `count`, so only steps that
+    /// can still be among the first are sorted.
     static func first(_ count: Int, of steps: [GraphStep]) -> [GraphStep] {
         guard steps.count / 2 > count else { return Array(steps.sorted(by: isBefore).prefix(count)) }
         var (kept, last): ([GraphStep], GraphStep?) = ([], nil)
@@ -222,7 +227,7 @@ extension GraphStep {
         return Array(kept.sorted(by: isBefore).prefix(count))
     }
 
-    /// Depth, then time; the path last, so that the order is always the same.
+    /// Orders by depth, then time, then path. The path makes the order deterministic.
     static func isBefore(_ left: GraphStep, _ right: GraphStep) -> Bool {
         if left.depth != right.depth { return left.depth < right.depth }
         let times = (left.validFrom ?? left.createdAt, right.validFrom ?? right.createdAt)
@@ -230,7 +235,8 @@ extension GraphStep {
         if !left.createdAt.hasSameBytes(as: right.createdAt) {
             return left.createdAt.utf8.lexicographicallyPrecedes(right.createdAt.utf8)
         }
-        // Links of one import have one time, so this is the usual case, and must not build a text of the whole path.
+        // Links from one import share a timestamp, so this comparison is common and must avoid concatenating the whole
+        // path.
         for (own, other) in zip(left.path.dropLast(), right.path.dropLast()) where !own.hasSameBytes(as: other) {
             return own.utf8.lexicographicallyPrecedes(other.utf8)
         }

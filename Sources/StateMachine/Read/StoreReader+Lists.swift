@@ -1,9 +1,10 @@
-// Lists beside the memories: archive, agents, pending actions, entities, subscriptions, the whole for an export.
+// Listings of everything other than live memories: the archive, agents, pending actions, entities and subscriptions.
 //
-// Every page is bounded, and every order has the id or number as its last key to break ties.
+// Every page has a size limit, and every sort order ends with the id or number to break ties.
 
 import JSON
 
+/// A registered agent, decoded from its memory in the agents' namespace.
 public struct AgentRegistration: Hashable, Sendable {
     public var agentID: String
     public var agentType: String
@@ -12,8 +13,9 @@ public struct AgentRegistration: Hashable, Sendable {
     public var lastSeenAt: String
 }
 
+/// A write that a namespace policy has held for approval, with its votes and decision.
 public struct PendingAction: Hashable, Sendable {
-    /// Its place in the order of requests.
+    /// The sequence number of the request.
     public var number: Int64
     public var id: String
     public var action: String
@@ -30,6 +32,7 @@ public struct PendingAction: Hashable, Sendable {
     public var approvals: String
 }
 
+/// A memory that represents a named entity, with the aliases by which it can be looked up.
 public struct Entity: Hashable, Sendable {
     public var id: String
     public var name: String
@@ -41,9 +44,9 @@ public struct Entity: Hashable, Sendable {
 extension StoreReader {
     // MARK: archive
 
-    /// What was archived last comes first.
+    /// Returns one page of archived memories, most recently archived first.
     ///
-    /// - Parameter after: only what comes behind this row.
+    /// - Parameter after: a cursor; only rows after this one are returned.
     public func archived(
         namespace: String?, limit: Int, offset: Int, after: (archivedAt: String, id: String)? = nil
     ) throws(StoreError) -> [ArchivedMemory] {
@@ -70,7 +73,7 @@ extension StoreReader {
             statement, parts.arguments + [.integer(StoreReader.limit(limit)), .integer(Int64(max(0, offset)))])
     }
 
-    /// By namespace, largest first.
+    /// Returns the number of archived memories per namespace, largest first.
     public func archiveCounts() throws(StoreError) -> [StoreStats.NamespaceCount] {
         var parts = QueryParts()
         parts.requireVisible(from: sight, in: .archive)
@@ -85,9 +88,9 @@ extension StoreReader {
         return found
     }
 
-    // MARK: agents and what waits for approval
+    // MARK: agents and pending actions
 
-    /// Live rows of the agents' namespace by the time of registration; what a row lacks reads as empty.
+    /// Returns the unexpired agent registrations in order of registration. Missing fields are returned as empty.
     public func agents(now: String) throws(StoreError) -> [AgentRegistration] {
         let query = ListQuery(namespace: AgentRow.namespace, limit: StoreReader.limitMax)
         let found = try looking(from: nil).list(query, now: now).map { memory in
@@ -105,9 +108,9 @@ extension StoreReader {
         }
     }
 
-    /// Newest request first.
+    /// Returns pending actions, newest request first.
     ///
-    /// - Parameter before: only what was requested before the one of this number.
+    /// - Parameter before: a cursor; only requests with a lower sequence number are returned.
     public func pendingActions(
         status: String?, limit: Int, before: Int64? = nil
     ) throws(StoreError) -> [PendingAction] {
@@ -130,7 +133,7 @@ extension StoreReader {
 
     // MARK: entities
 
-    /// The entities with exactly this alias, newest first; expired ones still answer to their names.
+    /// Returns the entities that have exactly this alias, newest first. Expired entities are included.
     public func entities(alias: String, namespace: String?, limit: Int) throws(StoreError) -> [Entity] {
         var parts = QueryParts()
         parts.require("aliases.alias = ?", .text(alias))
@@ -153,6 +156,7 @@ extension StoreReader {
         return found
     }
 
+    /// Returns the newest entity that has exactly this alias.
     public func entity(alias: String, namespace: String?) throws(StoreError) -> Entity? {
         try entities(alias: alias, namespace: namespace, limit: 1).first
     }
@@ -169,7 +173,8 @@ extension StoreReader {
 
     // MARK: subscriptions
 
-    /// Newest first; those that `owner` made or that are about it.
+    /// Returns webhook subscriptions, newest first.
+    /// - Parameter owner: if set, only subscriptions that this agent created or that filter on this agent.
     public func subscriptions(owner: String?) throws(StoreError) -> [Subscription] {
         let filter = owner == nil ? "" : "WHERE agent_filter = ?1 OR created_by = ?1"
         let statement = try database.statement(
@@ -185,7 +190,7 @@ extension StoreReader {
         return found
     }
 
-    /// What is to be told next, oldest first.
+    /// Returns the queued webhook deliveries, oldest first.
     public func deliveries(limit: Int) throws(StoreError) -> [Delivery] {
         let statement = try database.statement("SELECT \(Delivery.columns) FROM deliveries ORDER BY number LIMIT ?1")
         defer { statement.reset() }
@@ -199,9 +204,10 @@ extension StoreReader {
         return Int(try database.integer("SELECT count(*) FROM subscriptions"))
     }
 
-    // MARK: everything
+    // MARK: export and expiry
 
-    /// Where the live memories are, by creation: one walk over all of them, so that an export is not one for each page.
+    /// Returns the row numbers of all live memories in creation order. An export scans the table once here, instead of
+    /// once per page.
     func exportOrder(now: String) throws(StoreError) -> [Int64] {
         var parts = QueryParts()
         parts.requireLive(now: now)
@@ -211,13 +217,13 @@ extension StoreReader {
         return try rows(statement, parts.arguments)
     }
 
-    /// How many memories a collection would find.
+    /// Returns the number of expired memories that garbage collection would find.
     public func expiredCount(at now: String) throws(StoreError) -> Int {
         let statement = try database.statement("SELECT count(*) FROM memories WHERE expires_at < ?")
         return Int(try rows(statement, [.text(now)]).first ?? 0)
     }
 
-    /// Whether anything has expired, so that there is something to collect.
+    /// Whether any memory has expired and can be garbage-collected.
     public func hasExpired(at now: String) throws(StoreError) -> Bool {
         let statement = try database.statement("SELECT 1 FROM memories WHERE expires_at < ?1 LIMIT 1")
         defer { statement.reset() }

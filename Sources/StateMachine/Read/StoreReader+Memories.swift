@@ -1,9 +1,9 @@
-/// The list of memories: by priority, then most recently updated, then id.
+/// Lists memories, ordered by priority, then most recent update, then id.
 ///
-/// A page behind a cursor costs what the first page does, and a filter by a tag reads only rows that may have it.
+/// A page after a cursor costs the same as the first page, and a tag filter reads only rows that may have the tag.
 extension StoreReader {
     /// Live rows by priority, then most recently updated, then id.
-    /// - Parameter now: the reader's time as text; rows with `expires_at` at or before it are not live.
+    /// - Parameter now: the current time as text. Rows whose `expires_at` is at or before it are excluded.
     public func list(_ query: ListQuery, now: String) throws(StoreError) -> [Memory] {
         try memories(try rowNumbers(query, now: now))
     }
@@ -20,11 +20,11 @@ extension StoreReader {
         return try database.rowTest.with(mayHaveTag ?? { _ in true }) { () throws(StoreError) in
             var found = [Int64]()
             var offset = Int64(max(0, query.offset))
-            for stretch in Self.stretches(of: query) {
+            for range in Self.stretches(of: query) {
                 let wanted = Self.limit(query.limit) - Int64(found.count)
                 guard wanted > 0 else { break }
                 var narrowed = parts
-                narrowed.append(stretch)
+                narrowed.append(range)
                 let statement = try database.statement(
                     """
                     SELECT row FROM \(table) \(narrowed.whereClause)
@@ -54,7 +54,8 @@ extension StoreReader {
         return parts
     }
 
-    /// What lies behind the cursor, in pieces that an index can seek: the rest of its priority, then the lower ones.
+    /// Splits the rows after the cursor into ranges that an index can seek: the rest of the cursor's priority, then all
+    /// lower priorities.
     private static func stretches(of query: ListQuery) -> [QueryParts] {
         guard let after = query.after else { return [QueryParts()] }
         let priority = QueryParts.Argument.integer(Int64(after.priority))
@@ -62,7 +63,7 @@ extension StoreReader {
         let restOfPriority = "priority = ? AND updated_at <= ? AND (updated_at < ? OR id > ?)"
         var rest = QueryParts()
         var lower = QueryParts()
-        // An offset may reach from one piece into the next, so it gets them as one.
+        // An offset may span both ranges, so combine them into one query.
         guard query.offset <= 0 else {
             rest.require("priority <= ? AND (priority < ? OR (\(restOfPriority)))", with: [priority, priority] + later)
             return [rest]
@@ -72,7 +73,8 @@ extension StoreReader {
         return [rest, lower]
     }
 
-    /// Rules rows out by what recall keeps in memory, as far as that is known to be what this reader's snapshot holds.
+    /// Returns a predicate that rules out rows without the tag, using the recall index's Bloom filter. It passes any
+    /// row for which the index may differ from this reader's snapshot.
     private func test(forTag tag: String) -> ((Int64) -> Bool)? {
         guard let settled = settledRows else { return nil }
         let bits = RowDirectory.tagBits(tag)

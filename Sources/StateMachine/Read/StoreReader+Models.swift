@@ -1,9 +1,11 @@
-/// What the leader needs to know of stored vectors: which memories lack passages, and whose vectors nobody uses.
+/// Queries with which the leader maintains stored vectors: memories that lack passage vectors, and vectors of unused
+/// models.
 ///
-/// The table `vectors` has no index by model, and reading all of it takes long. Each query here reads a bounded part.
+/// The `vectors` table has no index on the model and is slow to scan, so each query here reads a bounded part of it.
 extension StoreReader {
-    /// The long ones of the memories with row numbers in a range.
-    /// - Returns: nil when no memory from there on has a vector in the table `vectors`. Only those can lack passages.
+    /// Returns the rows in `range` whose content is long enough to be split into passages.
+    /// - Returns: nil if no row from the start of `range` onward is in the `vectors` table. Only rows in that table can
+    ///   lack passage vectors.
     public func longRows(in range: Range<Int64>) throws(StoreError) -> [Int64]? {
         let any = try database.statement("SELECT row FROM vectors WHERE row >= ?1 LIMIT 1")
         guard try !rows(any, [.integer(range.lowerBound)]).isEmpty else { return nil }
@@ -13,14 +15,15 @@ extension StoreReader {
             [.integer(range.lowerBound), .integer(range.upperBound), .integer(Int64(Passages.shortBytesMax))])
     }
 
-    /// The next step that drops vectors of a model other than these; nil when none is left.
+    /// Returns the next command that drops vectors of a model not in `kept`, or nil if there are none left.
     public func dropStep(keeping kept: Set<String>) throws(StoreError) -> ModelStepCommand? {
         let limit = Int64(ModelStepCommand.rowsMax)
         if let model = try database.passageModels().first(where: { !kept.contains($0) }) {
             let some = try database.statement("SELECT row FROM passages WHERE model = ?1 ORDER BY row LIMIT ?2")
             return .drop(model: model, rows: try rows(some, [.text(model), .integer(limit)]))
         }
-        // A leader with another model went through all rows, so what it replaced, or left over, lies at one end.
+        // A leader with a different model re-embeds all rows, so the vectors of an unused model are either the oldest
+        // or the newest by `changed_index`.
         for end in ["ASC", "DESC"] {
             let found = try database.vectorModels(fromEnd: end, limit: ModelStepCommand.rowsMax)
             guard let model = found.first(where: { !kept.contains($0.model) })?.model else { continue }
@@ -31,7 +34,8 @@ extension StoreReader {
 }
 
 extension Database {
-    /// The models that the store has vectors of. Of the table `vectors` only the newest counts.
+    /// Returns the models for which the store has vectors. From the `vectors` table, only the newest row's model is
+    /// included.
     func storedModels() throws(StoreError) -> [String] {
         try passageModels() + vectorModels(fromEnd: "DESC", limit: 1).map(\.model)
     }
@@ -58,7 +62,8 @@ extension Database {
         return found
     }
 
-    /// Calls `body` with the vectors of each row in the range that has some of the model, from either table.
+    /// Calls `body` for each row in the range that has vectors of `model`, in either the `vectors` or the `passages`
+    /// table.
     func eachVectors(
         of model: String, in rows: ClosedRange<Int64>, _ body: (Int64, [[Float]]) -> Void
     )

@@ -1,41 +1,43 @@
-// Namespaces: how many memories each has, their tree, their standards.
+// Namespace queries: memory counts, the namespace tree and namespace standards.
 //
-// These reads follow the chain along which standards are inherited, but enforce no policy. That is done when a command
-// is applied.
+// These reads follow the inheritance chain of standards but enforce no policy. Policies are enforced when a command is
+// applied.
 
-/// A node of the tree of namespaces.
+/// A node of the namespace tree.
 public struct NamespaceNode: Hashable, Sendable {
     public var namespace: String
     public var name: String
-    /// Memories of exactly this namespace.
+    /// The number of memories directly in this namespace.
     public var count: Int
     public var subtreeCount: Int
-    /// By name.
+    /// Sorted by name.
     public var children: [NamespaceNode]
 }
 
+/// The namespace tree below a prefix, with memory counts.
 public struct Taxonomy: Hashable, Sendable {
     public var root: NamespaceNode
     public var totalCount: Int
-    /// Namespaces were left out.
+    /// Whether namespaces were omitted because of the limit.
     public var isTruncated: Bool
 }
 
-/// What stands as the standard of a namespace.
+/// The memory that is set as a namespace's standard.
 public struct NamespaceStandard: Hashable, Sendable {
     public var namespace: String
     public var memoryID: String
-    /// nil: it is gone.
+    /// nil if the memory no longer exists.
     public var memory: Memory?
 }
 
 extension StoreReader {
-    /// Live memories, largest namespace first.
+    /// Returns the number of live memories per namespace, largest first.
     public func namespaceCounts(now: String) throws(StoreError) -> [StoreStats.NamespaceCount] {
         try liveCounts(prefix: nil, now: now)
     }
 
-    /// All rows, less the expired ones by their index: the rows themselves are not touched.
+    /// Counts all rows and subtracts the expired ones. Both counts come from indexes, so the table itself is not
+    /// scanned.
     private func liveCounts(prefix: String?, now: String) throws(StoreError) -> [StoreStats.NamespaceCount] {
         var counts =
             if let kept = keptCounts(prefix: prefix) { kept } else { try self.counts(prefix: prefix, expiredAt: nil) }
@@ -43,7 +45,7 @@ extension StoreReader {
             try self.counts(prefix: prefix, expiredAt: now).map { (Array($0.namespace.utf8), $0.count) },
             uniquingKeysWith: +)
         if !expired.isEmpty {
-            for place in counts.indices { counts[place].count -= expired[Array(counts[place].namespace.utf8)] ?? 0 }
+            for offset in counts.indices { counts[offset].count -= expired[Array(counts[offset].namespace.utf8)] ?? 0 }
         }
         counts.removeAll { $0.count == 0 }
         return counts.sorted {
@@ -52,8 +54,9 @@ extension StoreReader {
         }
     }
 
-    /// The counts that recall keeps in memory, which cost nothing for each row.
-    /// - Returns: nil if they are of another moment than this reader's snapshot, or scopes would have to be looked at.
+    /// Returns the per-namespace counts from the in-memory recall index, which needs no scan.
+    /// - Returns: nil if the recall index is not at this reader's applied index, or if visibility scopes must be
+    ///   checked.
     private func keptCounts(prefix: String?) -> [StoreStats.NamespaceCount]? {
         let (kept, keptIndex) = index.state.withLock { ($0.directory.namespaces, $0.appliedIndex) }
         guard position == nil, keptIndex == appliedIndex else { return nil }
@@ -64,13 +67,13 @@ extension StoreReader {
             .map { StoreStats.NamespaceCount(namespace: $0.name, count: $0.rows) }
     }
 
-    /// - Parameter expiredAt: only rows whose expiry is not after this; nil: all.
+    /// - Parameter expiredAt: counts only rows that have expired at this time; nil counts all rows.
     private func counts(prefix: String?, expiredAt: String?) throws(StoreError) -> [StoreStats.NamespaceCount] {
         var parts = QueryParts()
         parts.requireVisible(from: sight)
         if let expiredAt { parts.require("expires_at <= ?", .text(expiredAt)) }
         if let prefix {
-            // What is below a path sorts between it with a slash and it with the character after the slash.
+            // The descendants of a path sort between "path/" and "path0", because "0" follows "/" in ASCII.
             parts.require(
                 "(namespace = ? OR (namespace >= ? AND namespace < ?))", .text(prefix), .text(prefix + "/"),
                 .text(prefix + "0"))
@@ -90,10 +93,12 @@ extension StoreReader {
         return found
     }
 
+    /// Builds the namespace tree with the number of live memories in each node.
     /// - Parameters:
-    ///   - prefix: the root; nil: everything.
-    ///   - depth: levels below the root that are shown; what is deeper counts at the last one.
-    ///   - limit: namespaces walked, largest first.
+    ///   - prefix: the root of the tree; nil for all namespaces.
+    ///   - depth: the number of levels shown below the root. Deeper namespaces count toward their deepest shown
+    ///     ancestor.
+    ///   - limit: the maximum number of namespaces to include, largest first.
     public func taxonomy(prefix: String?, depth: Int, limit: Int, now: String) throws(StoreError) -> Taxonomy {
         let counts = try liveCounts(prefix: prefix, now: now)
         let total = counts.reduce(0) { $0 + $1.count }
@@ -108,11 +113,12 @@ extension StoreReader {
 
     // MARK: standards
 
+    /// Returns the standard set on exactly this namespace, or nil if there is none or this reader may not see it.
     public func standard(of namespace: String) throws(StoreError) -> NamespaceStandard? {
         let namespace = spelled(namespace)
         guard let id = try standardRow(namespace)?.memoryID, try showsStandard(of: namespace) else { return nil }
         let memory = try memory(id: id)
-        // Making a memory a standard shows it to all who stand under it.
+        // A standard is visible from every namespace that inherits it, regardless of the memory's own scope.
         if let position, let memory, !sees(memory), try !standardChain(of: position).contains(namespace) { return nil }
         return NamespaceStandard(namespace: namespace, memoryID: id, memory: memory)
     }
@@ -125,13 +131,14 @@ extension StoreReader {
         return try statement.step() ? (statement.text(0), statement.optionalText(1)) : nil
     }
 
-    /// From the most general to the namespace itself: `*`, what the root segment was told to stand under, the path.
+    /// Returns the namespaces from which `namespace` inherits standards, most general first: `*`, the explicit parents
+    /// of the root segment, then each level of the path.
     public func standardChain(of namespace: String) throws(StoreError) -> [String] {
         let root = NamespacePath.ancestors(spelled(namespace)).last ?? namespace
         return try fullChain(of: namespace, followsParents: showsStandard(of: root))
     }
 
-    /// The chain, whether or not the key may see the standard of the root segment.
+    /// Like `standardChain`, but does not check whether the API key may see the root segment's standard.
     func fullChain(of namespace: String, followsParents: Bool = true) throws(StoreError) -> [String] {
         let everything = StandardRow.everyNamespace
         if namespace.hasSameBytes(as: everything) { return [everything] }
@@ -151,14 +158,14 @@ extension StoreReader {
     }
     private static var parentStepsMax: Int { 8 }
 
-    /// The standards along the chain, one entry for each level that has one.
+    /// Returns the standard of each namespace in `chain` that has one.
     public func standards(along chain: [String]) throws(StoreError) -> [NamespaceStandard] {
         var found: [NamespaceStandard] = []
         for level in chain { if let standard = try standard(of: level) { found.append(standard) } }
         return found
     }
 
-    /// Namespaces whose standard has a policy.
+    /// Returns the number of namespaces whose standard has a governance policy.
     public func policyCount() throws(StoreError) -> Int {
         return Int(
             try database.integer(
@@ -170,14 +177,14 @@ extension StoreReader {
     }
 }
 
-/// Gathers namespaces into a tree.
+/// Builds the namespace tree from a flat list of namespaces.
 private struct TaxonomyTree {
     private let namespace: String
     private let name: String
     private var count = 0
     private var subtreeCount = 0
     private var children: [TaxonomyTree] = []
-    /// By the bytes of the name.
+    /// Indexes into `children`, keyed by the UTF-8 bytes of the child's name.
     private var places: [[UInt8]: Int] = [:]
 
     init(prefix: String) {
@@ -189,7 +196,7 @@ private struct TaxonomyTree {
         self.name = name
     }
 
-    /// - Parameter depth: levels below this one that are shown.
+    /// - Parameter depth: the number of levels shown below this node.
     mutating func add(_ path: String, count: Int, depth: Int) {
         let below = namespace.isEmpty ? Array(path.utf8) : Array(path.utf8.dropFirst(namespace.utf8.count))
         let segments = below.split(separator: UInt8(ascii: "/")).map { Array($0) }
@@ -201,7 +208,8 @@ private struct TaxonomyTree {
         }
     }
 
-    /// What is cut off counts in the subtree of the deepest level that is shown, and nowhere by itself.
+    /// Memories below the depth limit are added to the `subtreeCount` of the deepest shown node, but not to any node's
+    /// `count`.
     private mutating func add(_ segments: ArraySlice<[UInt8]>, count: Int, levelsLeft: Int) {
         subtreeCount += count
         guard let first = segments.first else {
@@ -209,16 +217,16 @@ private struct TaxonomyTree {
             return
         }
         guard levelsLeft > 0 else { return }
-        let place: Int
+        let childIndex: Int
         if let known = places[first] {
-            place = known
+            childIndex = known
         } else {
             let name = String(decoding: first, as: UTF8.self)
-            place = children.count
-            places[first] = place
+            childIndex = children.count
+            places[first] = childIndex
             children.append(TaxonomyTree(namespace: namespace.isEmpty ? name : namespace + "/" + name, name: name))
         }
-        children[place].add(segments.dropFirst(), count: count, levelsLeft: levelsLeft - 1)
+        children[childIndex].add(segments.dropFirst(), count: count, levelsLeft: levelsLeft - 1)
     }
 
     var node: NamespaceNode {

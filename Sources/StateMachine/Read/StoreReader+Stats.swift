@@ -1,8 +1,9 @@
-/// Counts for people.
+/// Store statistics.
 ///
-/// Memories are counted from a narrow index, so that the rows themselves need not be read.
+/// Memories are counted from a covering index, so the table's rows are not read.
 extension StoreReader {
-    /// - Parameter now: the reader's time as text.
+    /// Counts the memories and links that this reader can see.
+    /// - Parameter now: the current time as text.
     public func stats(now: String) throws(StoreError) -> StoreStats {
         var namespaces: [StoreStats.NamespaceCount] = []
         var tierCounts: [Int] = Array(repeating: 0, count: Tier.allCases.count)
@@ -36,7 +37,7 @@ extension StoreReader {
             let count = tierCounts[Int(tier.rawValue)]
             return count == 0 ? nil : StoreStats.TierCount(tier: tier, count: count)
         }.sorted { $0.count == $1.count ? $0.tier.name < $1.tier.name : $0.count > $1.count }
-        // The size of the file would tell how much others keep.
+        // Hide the file size from a key restricted to some namespaces, because it reveals how much others store.
         let fileBytes = self.namespaces == nil ? try database.files.size(database.path) : 0
         return StoreStats(
             byNamespace: namespaces, byTier: tiers, databaseSizeBytes: fileBytes,

@@ -1,13 +1,15 @@
-/// Memories in the order of their last change, for other stores that ask what is new.
+/// Lists memories in order of their last update, for federation peers that poll for changes.
 ///
-/// The index of lists has the times of each priority in order, and a page is merged from those. This order must not get
-/// an index of its own: every write would pay for it, and a store of a million rows would stand still while it is made.
+/// The list index orders rows by update time within each priority, so a page is a merge over all priorities. Do not add
+/// an index for this order: it would slow every write, and building it would stall a store with a million rows.
 extension StoreReader {
-    /// Pages of any size, also among rows of one time.
+    /// Returns one page of memories after the cursor (`since`, `id`). A page may end between rows with the same
+    /// timestamp.
     /// - Parameters:
-    ///   - since: with the offset `+00:00`; nil: from the beginning.
-    ///   - id: of the last row that is known of that time; empty: all are. When it is gone, those of its time come again.
-    ///   - bytesMax: of content, after which the page ends; it has one row at least.
+    ///   - since: a timestamp with the offset `+00:00`; nil starts from the beginning.
+    ///   - id: the last row already received with that timestamp, or empty if all were received. If that row no longer
+    ///     exists, the rows with that timestamp are returned again.
+    ///   - bytesMax: the page ends once this much content has been read. It contains at least one row.
     public func memories(
         updatedSince since: String?, afterID id: String, limit: Int, bytesMax: Int = 8 << 20
     ) throws(StoreError) -> [Memory] {
@@ -23,12 +25,14 @@ extension StoreReader {
         return page.memories
     }
 
-    /// Every row whose last change is later than `since`, oldest first, expired ones included.
+    /// Returns the memories last updated after `since`, oldest first, including expired ones.
     /// - Parameters:
-    ///   - since: with the offset `+00:00`, which sorts before every other spelling; nil: from the beginning.
-    ///   - limit: rows at least, when there are as many: the page goes on to the last row of its last time, because the next
-    ///     one begins after that time.
-    ///   - bytesMax: of content, after which the page ends at the next time, whatever the limit.
+    ///   - since: a timestamp with the offset `+00:00`, which sorts before other spellings of the same instant; nil
+    ///     starts from the beginning.
+    ///   - limit: a soft limit. The page continues through all rows with its last timestamp, because the next page
+    ///     starts after that timestamp.
+    ///   - bytesMax: once this much content has been read, the page ends at the next change of timestamp, regardless of
+    ///     `limit`.
     public func memories(
         updatedAfter since: String?, limit: Int, bytesMax: Int = 16 << 20
     ) throws(StoreError) -> [Memory] {
@@ -38,7 +42,7 @@ extension StoreReader {
         let begin = since.flatMap { Timestamp.parse($0) } ?? .min
         var page = UpdatePage(countMax: limit, bytesMax: bytesMax)
         while try statement.step() {
-            // The same instant with a `Z` comes later as text, and would be found for ever.
+            // The same instant written with `Z` sorts later as text, so it would otherwise be returned on every page.
             if let instant = Timestamp.parse(statement.text(1)), instant <= begin, since != nil { continue }
             if page.isFull, let last = page.memories.last, !statement.text(1).hasSameBytes(as: last.updatedAt) { break }
             page.add(try memory(row: statement.int64(0)))
@@ -55,8 +59,8 @@ extension StoreReader {
         while !page.isFull, try statement.step() { page.add(try memory(row: statement.int64(0))) }
     }
 
-    /// The rows of all priorities, merged as they are read.
-    /// - Returns: row and time of each; nil in an empty store.
+    /// Prepares a query that merges the matching rows of all priorities as they are read.
+    /// - Returns: a statement that yields `row` and `updated_at`, or nil if the store is empty.
     private func merged(_ condition: String, order: String) throws(StoreError) -> Statement? {
         let statement = try database.statement(
             """

@@ -1,35 +1,36 @@
 /// Reads from one consistent state of the store.
 ///
-/// Lookups and lists are here, and ranking is in the extensions. A reader never writes or reads a clock, and must not
-/// outlive the call of `MemoryStore.read` that lent it.
+/// Basic lookups are in this file; lists and ranking are in extensions. A reader never writes and never reads a clock.
+/// It must not outlive the `MemoryStore.read` call that created it.
 public struct StoreReader {
     let database: Database
-    /// Everything up to here is in what this reader sees.
+    /// The index of the last log entry that this reader sees.
     public let appliedIndex: UInt64
-    /// Row numbers ever given out; at least the number of rows.
+    /// The number of row numbers ever allocated, which is an upper bound on the row count.
     let rowsEver: Int64
-    /// Whether the tables of feature level 3 are there.
+    /// Whether the tables of feature level 3 exist.
     public let hasChanges: Bool
-    /// Whether those of feature level 4 are.
+    /// Whether the tables of feature level 4 exist.
     let hasRules: Bool
     let hasKeys: Bool
-    /// See `looking(from:)`.
+    /// The viewing namespace, or nil if visibility scopes are not checked. See `looking(from:)`.
     var position: String?
-    /// See `confined(to:)`.
+    /// The namespaces to which the caller's API key is restricted, or nil for all. See `confined(to:)`.
     var namespaces: NamespaceSet?
-    /// The agent of the key that reads, whose share a pinned read takes.
+    /// The agent of the caller's API key. A pinned read counts toward this agent's share of the limit.
     var agentID: String?
-    /// Cuts texts as the text index does; nil while that is the former one.
+    /// The tokenizer of the full-text index; nil while the store still uses the old (unicode61) index.
     let cutter: WordCutter?
     let index: RecallIndex
     /// nil when this state cannot be pinned.
     var loan: ReaderPool.Loan?
-    /// What was answered beyond this state. Only a read for a hint has it, because all others have it committed.
+    /// Rows that were acknowledged but not yet committed. It is set only by `readHintIfIdle`, because every other read
+    /// commits them first.
     var uncommitted: UncommittedTexts?
 
-    /// Ids named in an ambiguous lookup at most.
+    /// Maximum number of ids listed for an ambiguous prefix.
     public static let ambiguousIDsMax = 100
-    /// Rows of one answer at most, whatever is asked.
+    /// Maximum number of rows in one result, regardless of the requested limit.
     public static let limitMax = 10_000
 
     init(_ database: Database, index: RecallIndex) throws(StoreError) {
@@ -54,8 +55,9 @@ public struct StoreReader {
         return try statement.step() ? MemoryRow(statement).memory : nil
     }
 
-    /// Exact id first, then a prefix, ignoring ASCII case; nothing in it is a wildcard. What was a whole id once is no
-    /// prefix, or a repeated deletion of `note-1` would take `note-10`. Rows that the key may not read have no part in this.
+    /// Looks up a memory by exact id, then by id prefix, ignoring ASCII case and without wildcards. A string that was
+    /// once a complete id is not used as a prefix; otherwise deleting `note-1` twice would delete `note-10`. Rows that
+    /// the API key may not read are ignored.
     public func lookup(_ idOrPrefix: String) throws(StoreError) -> MemoryLookup {
         if let exact = try memory(id: idOrPrefix), reaches(exact.namespace) {
             return sees(exact) ? .found(exact) : .notFound
@@ -76,16 +78,16 @@ public struct StoreReader {
             while try statement.step() { found.append(statement.text(0)) }
             return found
         }
-        let former = database.hasIntegrityTables ? try namespaces(in: .formerIDNamespaces) : []
-        if try (former + namespaces(in: .archive)).contains(where: reaches) { return true }
-        // These tables do not say where the memory was, so they count for every key.
+        let previousNamespaces = database.hasIntegrityTables ? try namespaces(in: .formerIDNamespaces) : []
+        if try (previousNamespaces + namespaces(in: .archive)).contains(where: reaches) { return true }
+        // These tables do not record the memory's namespace, so they apply to every API key.
         var tables: [Table] = hasRules ? [.formerIDs] : []
-        if hasChanges, former.isEmpty { tables.append(.tombstones) }
+        if hasChanges, previousNamespaces.isEmpty { tables.append(.tombstones) }
         for table in tables where try !rows(database.statement(table.existsSQL), [.text(id)]).isEmpty { return true }
         return false
     }
 
-    /// Walks the case-insensitive index from the prefix on until ids no longer begin with it.
+    /// Scans the case-insensitive id index, starting at `prefix`, until an id no longer has that prefix.
     private func ids(withPrefix prefix: String) throws(StoreError) -> [String] {
         let statement = try database.statement(
             "SELECT id FROM memories WHERE id COLLATE NOCASE >= ?1 ORDER BY id COLLATE NOCASE, id")
@@ -109,7 +111,7 @@ public struct StoreReader {
         return zip(bytes, wanted).allSatisfy { folded($0) == folded($1) }
     }
 
-    /// The value of a register; nil when it was never set.
+    /// Returns a register's version and value, or nil if it was never set.
     public func register(_ key: String) throws(StoreError) -> (version: UInt64, value: [UInt8])? {
         let statement = try database.statement("SELECT version, value FROM registers WHERE key = ?1")
         defer { statement.reset() }
@@ -117,12 +119,12 @@ public struct StoreReader {
         return try statement.step() ? (UInt64(bitPattern: statement.int64(0)), statement.blob(1)) : nil
     }
 
-    /// All rows, expired ones included.
+    /// Returns the number of memories, including expired ones.
     public func count() throws(StoreError) -> Int {
         Int(try database.integer("SELECT count(*) FROM memories"))
     }
 
-    /// A real read of the tables and of the full-text index, at a cost that does not grow with the store.
+    /// Reads one row and runs one full-text query as a health check. Its cost does not depend on the size of the store.
     public func integrityProbe() throws(StoreError) {
         let row = try database.statement("SELECT \(MemoryRow.columns) FROM memories ORDER BY row DESC LIMIT 1")
         defer { row.reset() }
@@ -133,10 +135,11 @@ public struct StoreReader {
         _ = try text.step()
     }
 
-    /// A namespace as it is called here; `NameKeys` says the same to commands.
+    /// Returns the stored spelling of a namespace that is canonically equivalent in Unicode. `NameKeys` does the same
+    /// for commands.
     func spelled(_ namespace: String) -> String { index.spelled(namespace) }
 
-    /// Free text in the language of the text index.
+    /// Converts free text to an FTS5 query for the store's current full-text index.
     func fullTextQuery(_ text: String, join: FullTextQuery.Join, isLoose: Bool = false) -> String {
         guard let cutter else { return FullTextQuery.make(text, join: join) }
         return WordQuery.make(text, join: join, isLoose: isLoose, cutter)
@@ -144,10 +147,10 @@ public struct StoreReader {
 
     // MARK: helpers
 
-    static func limit(_ asked: Int) -> Int64 { Int64(min(max(0, asked), limitMax)) }
+    static func limit(_ requested: Int) -> Int64 { Int64(min(max(0, requested), limitMax)) }
 
-    /// Row numbers in the statement's order. Contents are read afterwards, for the rows that are wanted only: a sort
-    /// that carries them would move megabytes.
+    /// Runs a statement and returns its first column as row numbers. Content is loaded afterwards and only for the
+    /// selected rows, because sorting with the content would move megabytes.
     func rows(_ statement: Statement, _ arguments: [QueryParts.Argument]) throws(StoreError) -> [Int64] {
         defer { statement.reset() }
         try statement.bind(arguments)
@@ -165,7 +168,7 @@ public struct StoreReader {
 
     func memory(row: Int64) throws(StoreError) -> Memory {
         guard let memory = try memoryIfPresent(row: row) else {
-            throw StoreError(doing: "read row \(row)", message: "an index names it, but it is missing")
+            throw StoreError(doing: "read row \(row)", message: "an index refers to the row, but it does not exist")
         }
         return memory
     }

@@ -1,15 +1,16 @@
-/// Rows that have no vector, while they are few enough for a question to bring what they lack by itself.
+/// Tracks the rows that have no vector yet, so that a query can embed them on demand while there are few.
 ///
-/// The list is never partial: it names all such rows, or says that there were too many to follow. (`NoticedRows` are
-/// for the backlog, which takes them away one by one.)
+/// The set either contains all such rows or is marked incomplete. It differs from `EmbeddingQueue`, which feeds the
+/// backlog and forgets rows as they are dequeued.
 struct AwaitingRows {
-    /// A text takes milliseconds, and whoever asks waits for all of them.
+    /// Maximum number of rows that a query embeds. Each text takes milliseconds, and the caller waits for all of them.
     static let countMax = 32
-    /// Followed at most: an import has many for a while.
+    /// Maximum number of rows tracked. An import temporarily leaves many more without a vector.
     static let followedMax = 1_024
 
     private var rows: Set<Int64> = []
-    /// Not after a start: nobody has looked at the rows yet.
+    /// Whether the set contains every row without a vector. It is false after startup, until all rows have been
+    /// scanned.
     private(set) var isComplete = false
 
     mutating func add(_ row: Int64) {
@@ -22,24 +23,28 @@ struct AwaitingRows {
 
     mutating func remove(_ row: Int64) { rows.remove(row) }
 
-    /// After a look at every row.
-    mutating func replace(by all: Set<Int64>) { (rows, isComplete) = (all, true) }
+    /// Replaces the set with the result of a full scan.
+    mutating func replace(by all: Set<Int64>) {
+        rows = all
+        isComplete = true
+    }
 
     var sorted: [Int64] { rows.sorted() }
 }
 
-/// The rows that were last written one by one. An agent that stores as fast as it can is ahead of the backlog, and should
-/// still find what it has just stored, also during somebody else's import.
+/// The most recent rows that were written individually, not in bulk. An agent that writes quickly outpaces the
+/// embedding backlog, but should still find what it has just stored, even during another client's import.
 struct SinglyWrittenRows {
-    /// A question brings the vectors of so many.
+    /// Maximum number of these rows that a query embeds.
     static let countMax = 256
-    /// More of them wait when writes outrun the model for good. Questions then bring only so many, to stay quick.
+    /// If more than `countMax` rows are waiting, writes are persistently outpacing the model. A query then embeds only
+    /// this many, to stay fast.
     static let newestCount = 4
 
     private var rows: [Int64] = []
     private var last: (row: Int64, version: UInt64)?
 
-    /// - Parameter version: the same for all rows of one command.
+    /// - Parameter version: the row's version, which is equal for all rows written by one command.
     mutating func add(_ row: Int64, version: UInt64) {
         defer { last = (row, version) }
         if let last, last.version == version {
@@ -50,7 +55,7 @@ struct SinglyWrittenRows {
         rows.append(row)
     }
 
-    /// Those to bring a vector for, oldest first.
+    /// Returns the rows that a query should embed, oldest first.
     func awaiting(_ lacksVector: (Int64) -> Bool) -> [Int64] {
         var seen = Set<Int64>()
         let newestFirst = rows.reversed().filter { lacksVector($0) && seen.insert($0).inserted }

@@ -1,20 +1,21 @@
-/// From candidates of the default ranking to their order.
+/// Scores and orders the candidates of the default ranking.
 ///
-/// The blend and the neighbours' share are computed from what is in memory. They ignore what changes with use (access
-/// counts, expiry, tier), so that being recalled does not raise a memory's rank.
+/// The blend of lexical and semantic scores and the neighbour bonus are computed from in-memory data. They ignore
+/// values that change with use (access count, expiry, tier), so that recalling a memory does not raise its rank.
 struct DefaultScoring {
-    /// The text rank that counts in full; 0 without words.
+    /// The BM25 score that counts as a full lexical match; 0 if there are no query terms.
     var fullRank: Double
     var view: RecallView
     var filter: RowFilter
-    /// Without a vector: words alone.
+    /// If it has no vector, only lexical scores are used.
     var query: RecallQuery
-    /// What the cosine has of the blend; the rest is for the words.
+    /// The weight of the cosine similarity in the blend. The lexical score gets the remainder.
     var meaningShare: Double
-    /// nil: cosines count as they are.
+    /// The correction applied to cosine similarities, or nil to use them unchanged.
     var shared: SharedMeaning?
 
-    /// - Parameter isReply: whether a row answers a question that a row shortly before it ends with.
+    /// Returns the candidates and their qualifying neighbours, scored and sorted best first.
+    /// - Parameter isReply: whether a row replies to a question at the end of a row shortly before it.
     func ranked(
         _ pool: [Int64: RecallCandidate], isReply: (Int64, _ to: Int64) throws(StoreError) -> Bool
     ) throws(StoreError) -> [RecallCandidate] {
@@ -23,7 +24,8 @@ struct DefaultScoring {
         let leading = pool.values.map { ($0.score, $0.row) }.sorted(by: >).prefix(StoreReader.Bounds.neighboured)
         var given: [Int64: Double] = [:]
         for (score, row) in leading { share(row, score, &given) }
-        // A reply such as *Portugal, and nowhere else* means nothing without its question.
+        // Include replies to the best candidates. A reply such as *Portugal, and nowhere else* does not match the query
+        // on its own.
         var replies: Set<Int64> = []
         for (_, turn) in leading.prefix(query.vector == nil ? 0 : StoreReader.Bounds.replied) {
             for row in beside(turn, isForward: true) where pool[row] == nil {
@@ -32,11 +34,12 @@ struct DefaultScoring {
         }
         for (row, share) in given {
             var candidate = pool[row] ?? based(RecallCandidate(row: row, score: 0))
-            // Any other neighbour that has nothing to do with the question is no answer to it.
+            // Skip any other neighbour that is unrelated to the query.
             guard
                 pool[row] != nil || replies.contains(row) || candidate.parts.cosine ?? 0 > StoreReader.Weights.cosineMin
             else { continue }
-            // What has the words itself needs none from beside it: near duplicates often stand side by side.
+            // Subtract the row's own lexical score from the bonus, because near-duplicates are often adjacent and would
+            // boost each other.
             candidate.parts.neighbours = max(0, share - candidate.parts.words)
             candidate.score += candidate.parts.neighbours
             pool[row] = candidate
@@ -44,17 +47,18 @@ struct DefaultScoring {
         return pool.values.sorted(by: Self.isBefore)
     }
 
-    /// The newer of two equals comes first, as among the rows that a common word leaves.
+    /// Orders by descending score. Ties go to the newer row, as they do when the matches of a common term are
+    /// truncated.
     static func isBefore(_ left: RecallCandidate, _ right: RecallCandidate) -> Bool {
         left.score == right.score ? left.row > right.row : left.score > right.score
     }
 
-    /// Words and meaning.
+    /// Computes a candidate's base score from its lexical and semantic parts.
     private func based(_ candidate: RecallCandidate) -> RecallCandidate {
         var candidate = candidate
         if query.wantsSequence { candidate.previous = view.directory.packed(candidate.row)?.previous }
         let match = fullRank > 0 ? min(1, max(0, candidate.parts.textRank ?? 0) / fullRank) : 0
-        // Half of the words says less than half of what all of them say: any row about the same person has a few.
+        // Squaring penalizes partial matches, because any row about the same person contains a few of the terms.
         let words = match * match
         guard let vector = query.vector else {
             candidate.parts.words = words
@@ -73,7 +77,7 @@ struct DefaultScoring {
         return candidate
     }
 
-    /// To those who stand beside it, in both directions.
+    /// Passes a fraction of a row's score to its neighbours in both directions.
     private func share(_ row: Int64, _ score: Double, _ given: inout [Int64: Double]) {
         for isForward in [true, false] {
             var share = score * (isForward ? StoreReader.Weights.following : StoreReader.Weights.preceding)
@@ -84,7 +88,7 @@ struct DefaultScoring {
         }
     }
 
-    /// The neighbours on one side, the nearest first.
+    /// Returns a row's neighbours in one direction, nearest first.
     private func beside(_ row: Int64, isForward: Bool) -> some Sequence<Int64> {
         let directory = view.directory
         let rows = sequence(first: row) { row in directory.packed(row).map { isForward ? $0.next : $0.previous } }

@@ -1,26 +1,27 @@
 import VectorIndex
 
-/// What recall keeps in memory for one model: its vectors, and which rows wait for theirs.
+/// The in-memory state of one embedding model: its vectors, and the rows that still need one.
 ///
-/// A node has one of these, and two while the cluster changes its model. Each is used under the lock of `RecallIndex`.
+/// A node has one of these, or two while the cluster is changing models. Access it only under the lock of
+/// `RecallIndex`.
 struct ModelVectors {
     let model: VectorModel
-    /// Where the vectors are kept between starts; nil: nowhere.
+    /// The file in which the index is saved, or nil if it is not persisted.
     let path: String?
     var vectors: RowVectors
-    /// The stored vectors of rows beyond this one are yet to be read; nil when all are here.
+    /// While stored vectors are being loaded, the last row loaded so far; nil once all are in memory.
     var loadedRow: Int64?
-    /// Rows without a vector of the model, as far as they were noticed and not given out yet.
+    /// The rows known to need a vector that the backlog has not dequeued yet.
     var missing = NoticedRows()
-    /// The same, whether they were given out or not.
+    /// The rows that need a vector, including those that were already dequeued.
     private var awaiting = AwaitingRows()
     private var singlyWritten = SinglyWrittenRows()
-    /// Changes of vectors since the file was written.
+    /// The number of vector changes since the index file was last written.
     var unsavedCount = 0
-    /// Vectors that the index did not take, and why the last one was not taken.
+    /// How many vectors the index rejected, and the reason for the last rejection.
     private var refused: (count: Int, reason: String)?
 
-    /// - Parameter index: nil for an empty one.
+    /// - Parameter index: an existing index to use, or nil to create an empty one.
     init(_ model: VectorModel, path: String?, index: VectorIndex? = nil) throws(StoreError) {
         self.model = model
         self.path = path
@@ -31,11 +32,11 @@ struct ModelVectors {
                 vectors = RowVectors(model, index: try VectorIndex(parameters: RowVectors.parameters(model)))
             }
         } catch {
-            throw StoreError(doing: "make the index of vectors", message: error.description)
+            throw StoreError(doing: "create the vector index", message: error.description)
         }
     }
 
-    /// - Parameter directory: has taken the change in already.
+    /// - Parameter directory: must already reflect `change`.
     mutating func apply(_ change: RowChange, _ directory: RowDirectory) {
         switch change {
         case .written(let row, _): if !vectors.has(row) { lacksVector(row, directory) }
@@ -54,7 +55,8 @@ struct ModelVectors {
         }
     }
 
-    /// The rows without a vector that a question waits for: all of few, else the last that were written one by one.
+    /// Returns the rows that a query should embed on demand: all rows without a vector if there are few, and otherwise
+    /// the most recent individually written ones.
     mutating func awaitingRows(_ directory: RowDirectory) -> [Int64] {
         let vectors = vectors
         guard directory.count > vectors.count else { return [] }
@@ -62,7 +64,7 @@ struct ModelVectors {
             return singlyWritten.awaiting { !vectors.has($0) && directory.packed($0) != nil }
         }
         if !awaiting.isComplete {
-            // Once after a start and once after an import, not for each question.
+            // This full scan runs once after startup and once after an import, not for every query.
             var all: Set<Int64> = []
             directory.eachRow { row, _ in if !vectors.has(row) { all.insert(row) } }
             awaiting.replace(by: all)
@@ -71,7 +73,7 @@ struct ModelVectors {
     }
 
     private mutating func lacksVector(_ row: Int64, _ directory: RowDirectory) {
-        // The vector of a removed row goes too, and it may be told of after it.
+        // Removing a row also removes its vector, and that change may arrive after the row is gone.
         guard let version = directory.packed(row)?.version else { return }
         missing.add(row)
         awaiting.add(row)
@@ -86,9 +88,10 @@ struct ModelVectors {
     mutating func set(_ row: Int64, _ passages: [[Float]]) {
         unsavedCount += passages.count
         do throws(VectorIndexError) {
-            if try !vectors.set(row, passages) { refuse("a vector of another length, or of none") }
+            if try !vectors.set(row, passages) { refuse("the vector has the wrong dimension or zero length") }
         } catch {
-            // The row stays findable by its words, and by meaning after the next start, should there be room then.
+            // Full-text search still finds the row. Vector search finds it after the next restart, if the index has
+            // capacity then.
             vectors.remove(row)
             refuse(error.description)
         }
@@ -111,18 +114,18 @@ struct ModelVectors {
     }
 }
 
-/// What a node says of its vectors.
+/// Statistics of a node's vector index for one model.
 public struct VectorReport: Sendable, Equatable {
-    /// Rows with a vector of the model, and all rows.
+    /// The number of rows that have a vector of the model. `rows` is the total number of rows.
     public var vectors: Int
     public var rows: Int
-    /// Vectors of all these rows together: a long memory has several.
+    /// The total number of vectors. A long memory has one per passage.
     public var passages: Int
-    /// Found by comparison with each, until they are linked into the graph.
+    /// Vectors not yet linked into the HNSW graph. Searches find them by a linear scan.
     public var unlinked: Int
-    /// Memory, with pages of the file that the system may drop.
+    /// Memory use, including mapped file pages that the kernel may evict.
     public var bytes: Int
-    /// Vectors that could not be taken, and why the last one could not.
+    /// The number of vectors that the index rejected. `refusal` is the reason for the last one.
     public var refused: Int
     public var refusal: String?
 

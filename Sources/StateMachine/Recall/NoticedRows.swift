@@ -1,17 +1,18 @@
-/// Rows that somebody is to look at, each once, first noticed first.
+/// A FIFO queue, without duplicates, of the rows that need to be embedded.
 ///
-/// The queue is used under a lock, so no operation may take time that grows with its length. On most nodes nobody ever
-/// takes from it, so it is bounded and keeps no memory for rows that no longer wait.
+/// The queue is used under a lock, so the cost of an operation must not grow with its length. On most nodes it is never
+/// consumed, so it is bounded and releases the memory of rows that are no longer waiting.
 struct NoticedRows {
-    /// Rows beyond it are not noticed, but it is noticed that there were some.
+    /// Maximum number of waiting rows. Further rows are dropped, and `isPartial` is set.
     static let countMax = 1 << 20
     private static let stepsMax = 10_000
 
     private var waiting: Set<Int64> = []
-    /// In order of notice, with rows that do not wait any more.
+    /// Rows in insertion order, including stale entries that are no longer in `waiting`.
     private var queue: [Int64] = []
     private var head = 0
-    /// Whether rows may have been left out since this was last set to false. At first nobody has looked at any.
+    /// Whether rows may have been dropped since this was last cleared. It starts as true, because no rows have been
+    /// scanned yet.
     var isPartial = true
 
     var count: Int { waiting.count }
@@ -32,14 +33,14 @@ struct NoticedRows {
         head = 0
     }
 
-    /// As long a walk as there were additions since the last one.
+    /// Removes stale entries. The cost is proportional to the number of additions since the previous call.
     private mutating func dropDead() {
         var seen = Set<Int64>(minimumCapacity: waiting.count)
         queue = queue[head...].filter { waiting.contains($0) && seen.insert($0).inserted }
         head = 0
     }
 
-    /// The rows that were noticed last.
+    /// Dequeues up to `limit` of the most recently added rows.
     mutating func takeNewest(_ limit: Int) -> [Int64] {
         var rows: [Int64] = []
         for _ in 0..<min(queue.count - head, NoticedRows.stepsMax) where rows.count < limit {
@@ -56,15 +57,18 @@ struct NoticedRows {
             steps += 1
             let row = queue[head]
             head += 1
-            // Twice in the queue if it was removed and noticed again; it waits but once.
+            // A row that was removed and added again is in `queue` twice, but is returned only once.
             if waiting.remove(row) != nil { rows.append(row) }
         }
-        // Half of it is behind: moving the rest costs as much as taking that half did.
+        // Compact once half of the array is consumed, so that the cost of moving the rest is amortized.
         if head > 1_000, head * 2 > queue.count {
             queue.removeFirst(head)
             head = 0
         }
-        if waiting.isEmpty { (queue, head) = ([], 0) }
+        if waiting.isEmpty {
+            queue = []
+            head = 0
+        }
         return rows
     }
 }

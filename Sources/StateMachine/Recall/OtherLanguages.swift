@@ -1,13 +1,14 @@
-/// Questions that are not in English, for a model that understands them.
+/// Detects non-English queries and removes their stop words, for use with a multilingual model.
 ///
-/// Question words are rare among statements, so the text rank takes *wer* or *pourquoi* for the most telling word of a
-/// question. They are left out here, as `RecallTerms` does with the English ones.
+/// Question words are rare in stored statements, so BM25 would give *wer* or *pourquoi* the highest weight in a query.
+/// They are removed here, as `RecallTerms` does for English.
 enum OtherLanguages {
-    /// A longer text is judged by its beginning and keeps all its words.
+    /// For a longer text, the language is detected from this many leading scalars and no words are removed.
     private static let scalarsMax = 1_000
 
-    /// - Returns: the question without the fillers of its language, or whole if these are not known or it has no other
-    ///   words; nil if it may be English.
+    /// Removes the stop words from a non-English query.
+    /// - Returns: nil if the query may be English. The query is returned unchanged if its language has no stop word
+    ///   list or it consists only of stop words.
     static func tellingWords(of question: String) -> String? {
         let scalars = question.unicodeScalars.prefix(scalarsMax)
         let written = String(scalars).lowercased().split(whereSeparator: \.isWhitespace)
@@ -16,27 +17,27 @@ enum OtherLanguages {
         let best = counts.max() ?? 0
         let english = parts.joined().count(where: RecallTerms.fillers.contains)
         let letters = scalars.filter(\.properties.isAlphabetic)
-        // One word may be a chance, as in *die casting*.
+        // A single stop word may be a coincidence, as in *die casting*.
         let isKnown = best > english && (best > 1 || question.hasSuffix("?") || letters.contains { !$0.isASCII })
         guard isKnown || 2 * letters.count(where: \.isASCII) < letters.count else { return nil }
         guard isKnown, let language = counts.firstIndex(of: best), scalars.endIndex == question.endIndex else {
             return question
         }
-        let telling = zip(written, parts).flatMap { word, parts in
+        let contentTerms = zip(written, parts).flatMap { word, parts in
             let kept = parts.filter { !fillers[language].contains($0) }
-            // A name such as `db-de-1` stays as it stands.
+            // Keep an identifier such as `db-de-1` intact.
             return kept.count == parts.count || word.contains(where: \.isNumber) ? [String(word)] : kept
         }
-        return telling.contains { $0.contains { $0.isLetter || $0.isNumber } }
-            ? telling.joined(separator: " ") : question
+        return contentTerms.contains { $0.contains { $0.isLetter || $0.isNumber } }
+            ? contentTerms.joined(separator: " ") : question
     }
 
-    /// *Qu'est-ce* has three.
+    /// Splits a word at apostrophes, hyphens and punctuation. *Qu'est-ce* has three parts.
     private static func parts(of word: Substring) -> [String] {
         word.split { "'’-¿?¡!,.;:«»\"()؟،।".contains($0) }.map(String.init)
     }
 
-    /// German, Spanish, French, Portuguese, Italian, Dutch, Russian, Turkish, Arabic and Hindi.
+    /// Stop words of German, Spanish, French, Portuguese, Italian, Dutch, Russian, Turkish, Arabic and Hindi.
     private static let fillers: [Set<String>] = [
         """
         wer wen wem was wann wo wohin woher wofür warum wieso wie welche welcher welches welchen welchem der die das den

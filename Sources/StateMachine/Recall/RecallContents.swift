@@ -1,28 +1,28 @@
 import VectorIndex
 
-/// What a start reads into memory: the facts of all rows, and their vectors, from the file that an earlier run left as
-/// far as it goes and from the database for the rest.
+/// Loads the recall index at startup: the metadata of all rows, and their vectors. Vectors come from the saved index
+/// file where it is up to date, and from the database otherwise.
 ///
-/// The result must be what the database says, whatever the file holds. A file that is ahead of the database is not
-/// trusted, because it shows effects that are not there yet.
+/// The result must match the database regardless of the file's content. A file that is ahead of the database is not
+/// used, because it contains changes that have not been applied yet.
 struct RecallContents {
     var state = RecallIndex.State()
-    /// What became of the file, for people.
+    /// A log message that says why the index file was not used.
     private(set) var note: String?
 
-    /// An index that knows the effects of the log up to some entry.
+    /// A vector index that reflects the log up to `coveredIndex`.
     struct Kept {
         let index: VectorIndex
         let coveredIndex: UInt64
     }
 
-    /// A model whose vectors are to be in memory, and what there is of them beside the database.
+    /// A model whose vectors are to be loaded, and the sources for them other than the database.
     struct Source {
         var model: VectorModel
-        /// Where they are kept between starts.
+        /// The file in which the index is saved.
         var path: String?
         var hasFile = false
-        /// An index of vectors of this model, from this cluster; it is brought up to date and used.
+        /// An in-memory index of this model, from this cluster, that is updated and reused.
         var kept: Kept?
     }
 
@@ -34,7 +34,7 @@ struct RecallContents {
             var kept = source.kept
             if source.hasFile, let path = source.path { kept = open(path, source.model, appliedIndex: appliedIndex) }
             var found = try ModelVectors(source.model, path: source.path, index: kept?.index)
-            // None of it is in a file of this generation.
+            // The vectors of a reused in-memory index are not in any file of this generation yet.
             found.unsavedCount = source.kept?.index.liveCount ?? 0
             if let kept {
                 try catchUp(&found, database, coveredIndex: kept.coveredIndex)
@@ -56,7 +56,7 @@ struct RecallContents {
             """)
         defer { statement.reset() }
         while try statement.step() {
-            let standing = RowStanding(
+            let scoreBound = RowStanding(
                 priority: statement.int64(8), accessCount: statement.int64(9), confidence: statement.double(10),
                 updatedAt: statement.text(11))
             let facts = RowFacts(
@@ -64,12 +64,13 @@ struct RecallContents {
                 tier: Tier(rawValue: UInt8(truncatingIfNeeded: statement.int64(2))) ?? .mid, scope: statement.text(3),
                 createdAt: statement.text(4), expiresAt: statement.optionalText(5),
                 tags: TagsText.decode(statement.text(6)), version: UInt64(bitPattern: statement.int64(7)),
-                standing: standing)
+                standing: scoreBound)
             state.directory.write(statement.int64(0), facts)
         }
     }
 
-    /// Those of the former index are left out, because they would be wrong once it is replaced.
+    /// Loads each row's token count. The counts of the old full-text index are skipped, because they become wrong when
+    /// that index is replaced.
     private mutating func readLengths(_ database: Database) throws(StoreError) {
         guard try Meta.read(database).hasWords else { return }
         let statement = try database.statement("SELECT id, sz FROM memories_fts_docsize")
@@ -83,19 +84,20 @@ struct RecallContents {
         do throws(VectorIndexError) {
             let opened = try VectorIndexFile.open(path, parameters: RowVectors.parameters(model))
             guard opened.coveredIndex <= appliedIndex else {
-                note = "\(path) covers index \(opened.coveredIndex), the store is at \(appliedIndex): made anew"
+                note = "\(path) covers index \(opened.coveredIndex), but the store is at \(appliedIndex); rebuilding it"
                 return nil
             }
-            // Before that entry nothing has to be read again.
+            // Entries up to the file's covered index are durable, so their vectors never need to be reread.
             state.durableIndex = max(state.durableIndex, opened.coveredIndex)
             return Kept(index: opened.index, coveredIndex: opened.coveredIndex)
         } catch {
-            note = "\(path): \(error.description): made anew"
+            note = "\(path): \(error.description); rebuilding it"
             return nil
         }
     }
 
-    /// Reads narrow indexes of all vectors, and of the vectors themselves those that changed since.
+    /// Brings an existing index up to date. It scans only the SQL indexes of the vector tables, and reads just the
+    /// vectors that changed after `coveredIndex`.
     private func catchUp(_ found: inout ModelVectors, _ database: Database, coveredIndex: UInt64) throws(StoreError) {
         var wanted: Set<Int64> = []
         func adopt(_ all: Statement, isDoubted: Bool) throws(StoreError) {
@@ -108,9 +110,10 @@ struct RecallContents {
                 if isDoubted || hasChanged || !found.vectors.has(row) { wanted.insert(row) }
             }
         }
-        // This names an index, which the stand-in for an absent table does not have.
+        // This query names an SQL index, which the empty placeholder for an absent table does not have.
         if !database.hasStandIn(for: .vectors) {
-            // That index does not say whose vector a row has, and after a drop it may be another model's only.
+            // That index does not record the model. After a drop, a row's remaining vector may belong to another model,
+            // so every row is reread.
             try adopt(
                 database.statement("SELECT row, changed_index FROM vectors INDEXED BY vectors_changed"),
                 isDoubted: try ModelStanding(database).droppedIndex > coveredIndex)
@@ -128,12 +131,13 @@ struct RecallContents {
         var stored: [[Float]] = []
         try database.eachVectors(of: found.model.tag, in: row...row) { stored = $1 }
         guard !stored.isEmpty else { return found.remove(row) }
-        // Often the file has them: what it covers is told by the last entry that was durable.
+        // The file often has these vectors already, because `coveredIndex` is only the last entry that was durable when
+        // it was saved.
         let prepared = stored.map { Array(found.vectors.prepared($0)?.prefix(found.model.dimension) ?? []) }
         if found.vectors.passages(row) != prepared { found.set(row, stored) }
     }
 
-    /// Vectors of rows that are gone, or have none any more.
+    /// Removes from the index the vectors of rows that were deleted or no longer have one.
     private func removeUnknown(_ found: inout ModelVectors) {
         for (_, value) in found.vectors.index.keysBySlot() {
             let key = PassageKey(value)

@@ -1,91 +1,90 @@
 import Synchronization
 import VectorIndex
 
-/// What recall keeps in memory beside the database: the facts of every row, and the vectors of the node's models.
+/// The in-memory index for recall: filter metadata for every row, and the vectors of the node's models.
 ///
-/// A transaction's changes are taken in after its COMMIT and before anybody is told of it, so a read that waited for a
-/// log index finds here all that was applied up to it. What happens meanwhile can put this state ahead of or behind a
-/// reader's SQLite snapshot. So it only proposes candidates, and the reader takes no row that its snapshot does not
-/// hold.
+/// A transaction's changes are added after its COMMIT and before the commit is announced, so a read that waited for a
+/// log index finds every change up to that index here. Concurrent commits can still put this state ahead of or behind a
+/// reader's SQLite snapshot. It therefore only proposes candidates, and the reader verifies each against its snapshot.
 final class RecallIndex: Sendable {
     struct State {
         var directory = RowDirectory()
-        /// The first is meant where no model is named.
+        /// The first model is the default when a caller names none.
         var models: [ModelVectors] = []
-        /// The index of the log whose effects are in here.
+        /// The index of the last log entry reflected in this state.
         var appliedIndex: UInt64 = 0
-        /// Up to where they survive a power cut.
+        /// The index of the last entry that survives a power loss.
         var durableIndex: UInt64 = 0
 
-        /// nil when the vectors of that model are not kept, or not all read yet.
+        /// Returns the model's position in `models`, or nil if its vectors are not in memory or are still being loaded.
         func place(of tag: String?) -> Int? {
-            let place = models.firstIndex { tag == nil || $0.model.tag == tag }
-            return place.flatMap { models[$0].loadedRow == nil ? $0 : nil }
+            let found = models.firstIndex { tag == nil || $0.model.tag == tag }
+            return found.flatMap { models[$0].loadedRow == nil ? $0 : nil }
         }
     }
     let state: Mutex<State>
     let wordCounts = WordCounts()
     let listBookmarks = ListBookmarks()
-    /// Told when there is something to link.
+    /// Called when there are new vectors to link into the HNSW graph.
     let wake: @Sendable () -> Void
 
-    /// - Parameters:
-    ///   - contents: what a start read from the database (`RecallContents`).
+    /// - Parameter contents: the state loaded from the database.
     init(_ contents: RecallContents, wake: @escaping @Sendable () -> Void = {}) {
         self.wake = wake
         state = Mutex(contents.state)
     }
 
-    // MARK: the apply lane
+    // MARK: the apply queue
 
+    /// Applies the row changes of a committed transaction.
     /// - Parameters:
-    ///   - appliedIndex: of the last entry whose changes these are.
-    ///   - durableIndex: of the last entry that survives a power cut.
+    ///   - appliedIndex: the index of the last entry that these changes come from.
+    ///   - durableIndex: the index of the last entry that survives a power loss.
     func apply(_ changes: [RowChange], appliedIndex: UInt64, durableIndex: UInt64) {
-        let hasNews = state.withLock { state in
+        let hasVectorChanges = state.withLock { state in
             state.appliedIndex = appliedIndex
             state.durableIndex = max(state.durableIndex, durableIndex)
             let before = state.models.reduce(0) { $0 + $1.unsavedCount }
             for change in changes { apply(change, &state) }
             return state.models.reduce(0) { $0 + $1.unsavedCount } > before
         }
-        if hasNews { wake() }
+        if hasVectorChanges { wake() }
     }
 
     private func apply(_ change: RowChange, _ state: inout State) {
         switch change {
         case .written(let row, let facts): state.directory.write(row, facts)
-        case .touched(let row, let tier, let expiresAt, let version, let standing):
-            state.directory.touch(row, tier: tier, expiresAt: expiresAt, version: version, standing: standing)
+        case .touched(let row, let tier, let expiresAt, let version, let scoreBound):
+            state.directory.touch(row, tier: tier, expiresAt: expiresAt, version: version, standing: scoreBound)
         case .measured(let row, let words): state.directory.measure(row, words: words)
         case .removed(let row): state.directory.remove(row)
         case .vectors, .vectorsRemoved: break
         }
-        for place in state.models.indices { state.models[place].apply(change, state.directory) }
+        for position in state.models.indices { state.models[position].apply(change, state.directory) }
     }
 
-    /// Everything up to there survives a power cut.
+    /// Records that all entries through `durableIndex` survive a power loss.
     func noteDurable(_ durableIndex: UInt64) {
         state.withLock { $0.durableIndex = max($0.durableIndex, durableIndex) }
     }
 
     // MARK: reads
 
-    /// Runs `body` under the lock.
-    /// - Returns: nil when the vectors of that model are not kept, or not all read yet.
+    /// Runs `body` on a model's vectors under the lock.
+    /// - Returns: nil if the model's vectors are not in memory or are still being loaded.
     @discardableResult
     func withVectors<Result: Sendable>(
         of tag: String?, _ body: (inout ModelVectors, RowDirectory) -> Result
     ) -> Result? {
         state.withLock { state in
-            guard let place = state.place(of: tag) else { return nil }
-            return body(&state.models[place], state.directory)
+            guard let position = state.place(of: tag) else { return nil }
+            return body(&state.models[position], state.directory)
         }
     }
 
-    /// Notices those of the rows that have fewer vectors of the model than `count`.
+    /// Queues for embedding those of `rows` that have fewer than `count` vectors of the model.
     func notice(rows: [Int64], withFewerThan count: Int, of tag: String?) {
-        // Apply and reads take turns with it.
+        // Work in batches, so that apply and reads can take the lock in between.
         for start in stride(from: 0, to: rows.count, by: 1_000) {
             withVectors(of: tag) { kept, _ in
                 for row in rows[start..<min(rows.count, start + 1_000)]
@@ -96,7 +95,7 @@ final class RecallIndex: Sendable {
         }
     }
 
-    /// A namespace as it is called here.
+    /// Returns the stored spelling of a namespace that is canonically equivalent in Unicode.
     func spelled(_ namespace: String) -> String {
         let isASCII = ComposedText.isASCII(namespace)
         return state.withLock { state in
@@ -104,13 +103,15 @@ final class RecallIndex: Sendable {
         }
     }
 
-    /// One state of both, which nothing changes: a recall takes its time, and apply waits for nobody. What apply changes
-    /// meanwhile it copies first, in pieces of a thousand rows.
+    /// Returns a copy-on-write view of the row directory and a model's vectors, so that a long recall never blocks
+    /// apply. Apply copies any chunk of about a thousand rows that it modifies in the meantime.
     func view(of tag: String? = nil) -> RecallView {
         state.withLock { state in
-            guard let place = state.place(of: tag) else { return RecallView(directory: state.directory, vectors: nil) }
-            let awaiting = state.models[place].awaitingRows(state.directory)
-            return RecallView(directory: state.directory, vectors: state.models[place].vectors, awaiting: awaiting)
+            guard let position = state.place(of: tag) else {
+                return RecallView(directory: state.directory, vectors: nil)
+            }
+            let awaiting = state.models[position].awaitingRows(state.directory)
+            return RecallView(directory: state.directory, vectors: state.models[position].vectors, awaiting: awaiting)
         }
     }
 }

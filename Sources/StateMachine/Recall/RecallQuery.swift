@@ -1,51 +1,51 @@
-/// What can be asked of recall, and what it answers.
+/// The text, filters and options of a recall.
 ///
-/// These are plain values. Each interface applies its own defaults and limits.
+/// This is a plain value. Each API applies its own defaults and limits.
 public struct RecallQuery: Hashable, Sendable {
     /// How candidates are found and ordered.
     public enum Ranking: String, Sendable, CaseIterable {
-        /// Words and meaning, and what stands beside a good match.
+        /// Blends lexical and semantic scores, and gives a bonus to the neighbours of good matches.
         case `default`
         /// The formulas of v0.6.3 (semantics §3.3, §3.5).
         case compat
-        /// The default's parts alone.
+        /// Only the lexical or only the semantic part of the default ranking.
         case keyword, vector
     }
-    /// Which namespaces `namespace` stands for.
+    /// Which namespaces a query's `namespace` matches.
     public enum Reach: Hashable, Sendable {
-        /// With a `/`: itself and all its ancestors. Without: itself.
+        /// The namespace and all its ancestors. A name without a `/` matches only itself.
         case ancestors
         case exact
-        /// Itself and everything below.
+        /// The namespace and all its descendants.
         case subtree
     }
 
-    /// Free text; any word may occur.
+    /// The query as free text. A memory does not need to contain all of its words.
     public var context: String
     public var namespace: String?
     public var reach = Reach.ancestors
     public var limit: Int
     public var tier: Tier?
-    /// All of them must be there, compared exactly.
+    /// Tags that a memory must all have, compared exactly.
     public var tags: [String]
     /// Inclusive bounds on `created_at`, compared as text.
     public var since: String?
     public var until: String?
-    /// A namespace position; rows that are not visible from there are left out.
+    /// The viewing namespace. Rows that are not visible from it are excluded.
     public var asAgent: String?
-    /// The reader puts here what it is confined to.
+    /// The namespaces to which the caller's API key is restricted. The reader sets this.
     var namespaces: NamespaceSet?
-    /// Whether the model that made `vector` understands other languages than English.
+    /// Whether the model that produced `vector` supports languages other than English.
     public var isMultilingual = false
-    /// Whether each hit is to say which other one it follows.
+    /// Whether to fill in `RecallHit.follows`.
     public var wantsSequence = false
-    /// Tokens of four bytes of title and content that the answer may hold.
+    /// The token budget of the result. A token is counted as four bytes of title and content.
     public var budgetTokens: Int?
     public var ranking = Ranking.default
-    /// The context as the store's model sees it, of unit length; nil: words alone.
+    /// The unit-length embedding of `context`, or nil for a purely lexical recall.
     public var vector: [Float]?
     public var late = LateVectors()
-    /// Each hit that is a long memory names its best passage.
+    /// Whether to return the best passage of each hit that is a long memory.
     public var wantsPassages = false
     public init(
         context: String, namespace: String? = nil, limit: Int = 10, tags: [String] = [], since: String? = nil,
@@ -62,36 +62,37 @@ public struct RecallQuery: Hashable, Sendable {
     }
 }
 
+/// A memory returned by recall, with its score.
 public struct RecallHit: Hashable, Sendable {
-    /// What a score is made of: `(words + meaning + neighbours + time + standing) · nearness`, before it is rounded.
+    /// The components of a score. Before rounding it is `(words + meaning + neighbours + time + standing) · nearness`.
     public struct Parts: Hashable, Sendable {
-        /// Cosine of the context and the memory; nil: not compared.
+        /// The cosine similarity of the query and the memory, or nil if they were not compared.
         public var cosine: Double?
-        /// Text rank: that of `WordRank`, in `compat` the negated one of FTS5. nil: no word matched, or it was not ranked
-        /// by words.
+        /// The BM25 score: that of `WordRank`, or FTS5's negated rank for `compat`. It is nil if no term matched or the
+        /// row was not ranked lexically.
         public var textRank: Double?
-        /// What it has from the words of the question, and from its meaning.
+        /// The lexical contribution. `meaning` is the semantic contribution.
         public var words: Double = 0
         public var meaning: Double = 0
-        /// What it has from the memories beside it.
+        /// The bonus from adjacent memories that match well.
         public var neighbours: Double = 0
-        /// What it has from fitting the time that the question asks about; nil: it asks about none.
+        /// The bonus for matching the time that the query asks about, or nil if the query mentions no time.
         public var time: Double?
-        /// What it has from its priority, use, confidence, tier and age; only `compat` looks at these.
+        /// The contribution of priority, access count, confidence, tier and age. Only `compat` uses it.
         public var standing: Double = 0
-        /// What all of it was multiplied by, for its distance from the namespace asked for.
+        /// The multiplier for the distance between the memory's namespace and the queried namespace.
         public var nearness: Double = 1
         public init() {}
     }
     public var memory: Memory
-    /// The id of the hit that was made directly before it in its namespace, if the query wants to know.
+    /// The id of the hit that was created directly before this one in its namespace. Set only for `wantsSequence`.
     public var follows: String?
     /// Rounded to three decimals, half away from zero.
     public var score: Double
     public var parts: Parts
-    /// The part of a long memory's content that fits the question best, if the query wants it.
+    /// The passage of a long memory that best matches the query. Set only for `wantsPassages`.
     public var passage: String?
-    /// That passage, or all of a short memory's content.
+    /// The best passage, or the whole content if there is none.
     public var snippet: String { passage ?? memory.content }
     public init(memory: Memory, score: Double, parts: Parts = Parts()) {
         self.memory = memory
@@ -100,12 +101,14 @@ public struct RecallHit: Hashable, Sendable {
     }
 }
 
+/// The hits of a recall, best first, and the tokens of the budget that they use.
 public struct RecallResult: Hashable, Sendable {
     public var hits: [RecallHit]
     public var tokensUsed: Int
-    /// Whether vectors had a part in it.
+    /// Whether vector search contributed to the result.
     public var isHybrid = false
-    /// Set in place of any hits: texts of memories without a vector, see `LateVectors`.
+    /// Texts that the caller must embed before repeating the query. If there are any, `hits` is empty. See
+    /// `LateVectors`.
     public var wantedTexts: [String] = []
     public init(hits: [RecallHit], tokensUsed: Int) {
         self.hits = hits

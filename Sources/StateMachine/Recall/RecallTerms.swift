@@ -1,30 +1,31 @@
-/// The words of a question that its answer may hold, each with its other forms.
+/// Extracts the search terms from a query and expands each into its inflected forms.
 ///
-/// The index holds words as they were written, which is what `search` needs, so recall asks for all regular forms of a
-/// word. English question and filler words are left out, unless the question has no others: then all are asked for.
+/// The full-text index is not stemmed, because `search` needs exact words, so recall queries all regular forms of a
+/// word. English stop words are removed, unless the query has no other words.
 struct RecallTerms {
     struct Term: Hashable {
         var word: String
-        /// What is looked for: the word and its other forms. Empty when that would take too long.
+        /// The word and its inflected forms. Empty if searching for them would be too expensive.
         var forms: [String]
     }
     let terms: [Term]
 
-    /// Words of one question; further ones are ignored.
+    /// Maximum number of terms per query. Further terms are ignored.
     static let termsMax = 64
     private static let runPiecesMax = 192
-    /// Words that are several to the index, such as a date, and are asked for as they stand. To find them takes a walk
-    /// through the rows of their parts, common as these may be, so of further ones only the parts are asked for.
+    /// Maximum number of compounds searched as phrases. A compound, such as a date, consists of several tokens. A
+    /// phrase query scans the postings of all its tokens, however common, so for further compounds only the parts are
+    /// searched.
     private static let compoundsMax = 8
-    /// One such word has at most this many parts, because the walk takes longer with each.
+    /// Maximum number of parts in a compound, because each part makes the phrase query slower.
     private static let partsMax = 16
-    /// The same of what is one word to its readers: the index cuts Thai and Hindi at the signs of their vowels.
+    /// Maximum number of tokens in what readers see as a single word. The index splits Thai and Hindi at vowel signs.
     private static let piecesMax = 64
-    /// Shorter words have no forms.
+    /// Shorter words are not inflected.
     private static let inflectedLengthMin = 3
 
-    /// - Parameter cutter: of the index of words; nil for the former index.
-    init(_ context: String, _ cutter: WordCutter? = nil) {
+    /// - Parameter segmenter: the tokenizer of the full-text index; nil for the old (unicode61) index.
+    init(_ context: String, _ segmenter: WordCutter? = nil) {
         var seen: Set<String> = []
         var names: Set<String> = []
         var words: [String] = []
@@ -34,17 +35,17 @@ struct RecallTerms {
             if !startsSentence, let name = RecallTerms.namesakes[word], written.contains(name) { names.insert(word) }
             startsSentence = written.last.map { ".?!:".contains($0) } ?? true
             guard !word.isEmpty else { continue }
-            let pieces = cutter.map { RecallTerms.pieces(of: word, $0) } ?? [word]
-            // A text without blanks has a piece for each of its characters.
+            let pieces = segmenter.map { RecallTerms.pieces(of: word, $0) } ?? [word]
+            // Text in a script without spaces yields one n-gram per character, so it gets a higher limit.
             let countMax = pieces.count > 1 ? RecallTerms.runPiecesMax : RecallTerms.termsMax
             for piece in pieces where words.count < countMax && seen.insert(piece).inserted { words.append(piece) }
         }
-        let telling = words.filter { !RecallTerms.fillers.contains($0) || names.contains($0) }
+        let contentWords = words.filter { !RecallTerms.fillers.contains($0) || names.contains($0) }
         var known: Set<String> = []
-        terms = RecallTerms.terms(telling.isEmpty ? words : telling, &known)
+        terms = RecallTerms.terms(contentWords.isEmpty ? words : contentWords, &known)
     }
 
-    /// - Parameter known: words that are asked for, each with its forms; two forms of one word are one word.
+    /// - Parameter known: the words and forms already in the query. Another form of a known word adds no term.
     private static func terms(_ words: [String], _ known: inout Set<String>) -> [Term] {
         var terms: [Term] = []
         var compounds = 0
@@ -60,17 +61,18 @@ struct RecallTerms {
         return terms
     }
 
-    /// What to ask for instead of a word that was not found as it stands: perhaps only the question joins its parts, as in
-    /// *lantern/lamp*. Parts with digits are left out: all those of a date may stand in another date.
+    /// Returns the parts of a compound, as replacement terms for a compound that was not found. The parts may be joined
+    /// only in the query, as in *lantern/lamp*. Parts with digits are omitted, because all parts of one date may occur
+    /// in another date.
     /// - Parameters:
-    ///   - countMax: further ones are ignored: a pasted table may be one word with a hundred thousand.
-    ///   - known: as above.
+    ///   - countMax: further parts are ignored. A pasted table can be a single word with a hundred thousand parts.
+    ///   - known: the words and forms already in the query. The new terms are added to it.
     static func parts(
-        of term: Term, countMax: Int, _ known: inout Set<String>, _ cutter: WordCutter? = nil
+        of term: Term, countMax: Int, _ known: inout Set<String>, _ segmenter: WordCutter? = nil
     ) -> [Term] {
-        let words = cutter.map { $0.words(of: term.word).map { String(decoding: $0, as: UTF8.self) } }
+        let words = segmenter.map { $0.words(of: term.word).map { String(decoding: $0, as: UTF8.self) } }
         let parts = (words ?? split(term.word)).filter { part in
-            // The *t* of *mustn't* stands in every *don't*.
+            // Skip single letters: the *t* of *mustn't* would match every *don't*.
             part.utf8.count > 1 && !fillers.contains(part)
                 && !part.unicodeScalars.contains { $0.properties.generalCategory == .decimalNumber }
         }
@@ -81,12 +83,12 @@ struct RecallTerms {
         word.unicodeScalars.split { !isOfWord($0) }.map(String.init)
     }
 
-    /// White space, and what separates words without any.
+    /// Whether a scalar separates words: whitespace, an en or em dash, or an ellipsis.
     private static func isGap(_ scalar: Unicode.Scalar) -> Bool {
         scalar.properties.isWhitespace || ["\u{2013}", "\u{2014}", "\u{2026}"].contains(scalar)
     }
 
-    /// In lower case, with one kind of apostrophe, and without what would end a phrase.
+    /// Lowercases a word, normalizes its apostrophes, and replaces the characters that would end an FTS5 phrase.
     private static func plain(_ written: String) -> String {
         var plain = String.UnicodeScalarView()
         plain.append(
@@ -100,7 +102,8 @@ struct RecallTerms {
         return String(plain)
     }
 
-    /// `C++` and `F#` are words to the index, and would lose their ends as punctuation.
+    /// Recognizes words such as `C++` and `F#`, which are single tokens in the index and must not lose their suffix as
+    /// punctuation.
     private static func signed(_ written: String) -> String? {
         let marks: Set<Character> = [",", ".", ";", ":", "?", "!", "(", ")", "\"", "'"]
         let word = String(written.lowercased().drop { marks.contains($0) }.prefix { !marks.contains($0) })
@@ -108,20 +111,20 @@ struct RecallTerms {
         return word.dropFirst() == "++" || word.dropFirst() == "#" ? word : nil
     }
 
-    /// Cuts a text without blanks into the pieces that the index has, and takes the accents off a word.
-    private static func pieces(of word: String, _ cutter: WordCutter) -> [String] {
+    /// Splits text in a script without spaces into the n-grams of the index, and removes accents from other words.
+    private static func pieces(of word: String, _ segmenter: WordCutter) -> [String] {
         if ComposedText.isASCII(word) { return [word] }
-        let pieces = cutter.pieces(of: word).map { signed($0) ?? withoutPunctuation($0) }
+        let pieces = segmenter.pieces(of: word).map { signed($0) ?? withoutPunctuation($0) }
         return pieces.filter { !$0.isEmpty }.map { piece in
-            let words = cutter.words(of: piece)
+            let words = segmenter.words(of: piece)
             return words.count == 1 ? String(decoding: words[0], as: UTF8.self) : piece
         }
     }
 
-    /// What a word may end with beside itself: a genitive, a short verb, a plural that is left open.
+    /// Suffixes to strip from a word: a possessive, a contracted verb, or an optional plural such as `(s)`.
     private static let endings = ["'s", "'m", "'d", "'re", "'ve", "'ll", "(s", "(es"]
 
-    /// Without such an ending, and without punctuation around it.
+    /// Strips surrounding punctuation and any suffix in `endings`.
     private static func trimmed(_ phrase: String) -> String {
         let word = withoutPunctuation(phrase)
         guard let ending = endings.first(where: word.hasSuffix) else { return word }
@@ -135,7 +138,7 @@ struct RecallTerms {
         return String(scalars)
     }
 
-    /// Accents that stand by themselves belong to the letter before them, to the index as well.
+    /// Whether a scalar is part of a word. Combining marks belong to the preceding letter, as they do in the index.
     private static func isOfWord(_ scalar: Unicode.Scalar) -> Bool {
         switch scalar.properties.generalCategory {
         case .nonspacingMark, .spacingMark: true
@@ -146,11 +149,13 @@ struct RecallTerms {
 
     // MARK: inflection
 
-    /// The regular forms of an English word. A form that is no word costs a look into the index and finds nothing.
+    /// Returns the regular inflections of an English word. A generated form that is not a real word only costs one
+    /// index lookup.
     static func forms(of word: String) -> [String] {
         let bytes = Array(word.utf8)
         guard bytes.count >= inflectedLengthMin, bytes.allSatisfy({ $0 >= 0x61 && $0 <= 0x7A }) else {
-            // The index splits words at characters that show nothing, as Persian has them; a pasted one means nothing.
+            // The index splits words at invisible characters, which Persian uses. Also try the word without them,
+            // because they may have been pasted by accident.
             let shown = FullTextQuery.visible(word)
             return shown == word ? [word] : [word] + forms(of: shown)
         }
@@ -162,7 +167,7 @@ struct RecallTerms {
         return forms
     }
 
-    /// What the word may be a form of.
+    /// Returns the base forms from which the word may have been inflected.
     private static func bases(of word: String) -> [String] {
         var found = [word]
         func add(_ base: String) {
@@ -172,20 +177,20 @@ struct RecallTerms {
             guard word.hasSuffix(suffix) else { return }
             let stem = String(word.dropLast(suffix.count))
             for ending in endings { add(stem + ending) }
-            // *Herring* is no form of *her*.
+            // *Herring* is not a form of *her*.
             if let short = undoubled(stem), !fillers.contains(short) { add(short) }
         }
         if word.hasSuffix("ies") {
             stem("ies", ["y", "ie"])
         } else if word.hasSuffix("es") {
-            // *Notes* is no form of *not*.
+            // *Notes* is not a form of *not*.
             let stemmed = word.dropLast(2)
             stem("es", stemmed.hasSuffix("o") || hisses(stemmed) ? ["", "e"] : ["e"])
         } else if word.hasSuffix("s"), !word.hasSuffix("ss"), !word.hasSuffix("us"), !word.hasSuffix("is") {
             stem("s", [""])
         }
         func verb(_ suffix: String) {
-            // *Caring* is no form of *car*, which would be *carring*: an e was lost.
+            // *Caring* comes from *care*, not from *car*, which would give *carring*.
             stem(suffix, doublesAlways(String(word.dropLast(suffix.count))) ? ["e"] : ["", "e"])
         }
         if word.hasSuffix("ied") {
@@ -218,12 +223,12 @@ struct RecallTerms {
         return forms
     }
 
-    /// Its plural ends in *es*.
+    /// Whether the word ends in a sibilant, so that its plural ends in *es*.
     private static func hisses(_ word: some StringProtocol) -> Bool {
         ["s", "x", "z", "ch", "sh"].contains { word.hasSuffix($0) }
     }
 
-    /// `stopp` gives `stop`.
+    /// Removes a doubled final letter: `stopp` gives `stop`.
     private static func undoubled(_ stem: String) -> String? {
         let bytes = Array(stem.utf8)
         guard bytes.count >= 4, let last = bytes.last, bytes[bytes.count - 2] == last else { return nil }
@@ -232,12 +237,13 @@ struct RecallTerms {
 
     private static let vowels = Array("aeiou".utf8)
 
-    /// With one vowel; *visited* has one *t*.
+    /// Whether the final consonant is always doubled before a suffix. That holds only for words with one vowel;
+    /// *visited* has a single *t*.
     private static func doublesAlways(_ word: String) -> Bool {
         doubled(word) != nil && word.utf8.count { vowels.contains($0) } == 1
     }
 
-    /// `stop` gives `stopp`: a consonant after one vowel after a consonant.
+    /// Doubles the last letter of a word that ends in consonant, vowel, consonant: `stop` gives `stopp`.
     private static func doubled(_ base: String) -> String? {
         let bytes = Array(base.utf8)
         guard bytes.count >= 3, bytes.count <= 8, let last = bytes.last, !vowels.contains(last),
@@ -247,16 +253,16 @@ struct RecallTerms {
         return base + String(decoding: [last], as: UTF8.self)
     }
 
-    /// They look like forms of words that have nothing to do with them: of *even*, *fee*, *good*, *new*, *out*, *see*,
-    /// *she* and *wed*.
+    /// Words that look like inflections of unrelated words: *even*, *fee*, *good*, *new*, *out*, *see*, *she* and
+    /// *wed*.
     private static let lookalikes: Set<String> = [
         "evening", "feed", "goods", "news", "outing", "seed", "shed", "wedding",
     ]
 
-    /// Fillers that are names when they are written so inside a sentence.
+    /// Stop words that are names when they are capitalized like this in the middle of a sentence.
     private static let namesakes = ["it": "IT", "may": "May", "us": "US", "will": "Will"]
 
-    /// Words that stand in questions and say nothing of their answers.
+    /// English stop words, which are common in questions and do not help to find the answer.
     static let fillers: Set<String> = [
         "a", "about", "after", "again", "ain't", "all", "also", "am", "an", "and", "any", "are", "aren't",
         "as", "at", "be", "been", "before", "being", "but", "by", "can", "can't", "could", "couldn't", "did",

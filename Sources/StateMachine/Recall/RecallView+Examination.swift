@@ -1,21 +1,22 @@
-/// Whether what recall keeps in memory is what the database says.
+/// Compares the in-memory recall index with one freshly loaded from the database.
 ///
-/// The comparison is for tests and drills, and must stay off the path of requests.
+/// The comparison is for tests and drills, and must not run while serving requests.
 extension RecallView {
-    /// In words, the first few; nothing when both hold the same.
+    /// Describes the first few differences. The result is empty if both views are equal.
     func differences(from other: RecallView) -> [String] {
         var found: [String] = []
         if directory.count != other.directory.count {
-            found.append("recall knows \(directory.count) rows, there are \(other.directory.count)")
+            found.append("the recall index has \(directory.count) rows, but the database has \(other.directory.count)")
         }
         let last = max(directory.rowLast, other.directory.rowLast)
         for row in 0...max(0, last) where found.count < 5 {
             if described(row) != other.described(row) {
-                found.append("recall has row \(row) as \(described(row)), it is \(other.described(row))")
+                found.append("recall has row \(row) as \(described(row)), but the database has \(other.described(row))")
             }
-            // A length need not be known.
+            // An unknown length is not a difference.
             if let length = directory.packed(row)?.length, length != other.directory.packed(row)?.length {
-                found.append("recall counts \(length) words in row \(row), the text index does not")
+                found.append(
+                    "the recall index counts \(length) tokens in row \(row), which differs from the full-text index")
             }
         }
         return found

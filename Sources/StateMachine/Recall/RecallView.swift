@@ -1,35 +1,36 @@
 import VectorIndex
 
-/// One state of what recall keeps in memory, for the length of a read.
+/// A view of the recall index for the duration of one read, with filtered nearest-neighbour search.
 ///
-/// Filters meet the nearest-neighbour search here. The view must never keep back a row that may pass.
+/// Its filtering may let through rows that SQL later rejects, but must never exclude a row that SQL would accept.
 struct RecallView {
     var directory: RowDirectory
     let vectors: RowVectors?
-    /// Rows that have none, as far as a question brings one for them.
+    /// The rows without a stored vector that a query embeds on demand.
     var awaiting: [Int64] = []
-    /// Vectors of some of these, brought by the question.
+    /// The vectors that the query supplied for rows in `awaiting`.
     var late: [Int64: [[Float]]] = [:]
-    /// So many passages of a row are compared. The row counts by the best of them.
+    /// The number of passages compared per row. A row's similarity is that of its best passage.
     var passagesMax = Passages.vectorsMax
 
     private enum Search {
-        /// Candidates of a walk for each result that is wanted.
+        /// HNSW candidates (`ef`) per requested result.
         static let breadthFactor = 2
         static let breadthMin = 100
-        /// Beyond what is wanted, for rows that have expired and are not collected yet.
+        /// Extra results to request, to make up for expired rows that are not garbage-collected yet.
         static let spare = 16
-        /// Rows of the namespaces in question are looked up one by one up to this share of all; beyond it all are passed.
+        /// If the filter's namespaces hold at most this fraction of all rows, their rows are enumerated directly.
+        /// Otherwise all rows are scanned.
         static let listedShareMax = 0.25
     }
 
-    /// About how many of the rows pass, 0 to 1: what the namespaces alone say.
+    /// Estimates the fraction of rows that pass the filter, from 0 to 1, based only on its namespaces.
     func share(_ filter: RowFilter) -> Double {
         guard directory.count > 0, let rows = filter.namespaceRows(directory) else { return 1 }
         return Double(rows) / Double(directory.count)
     }
 
-    /// Vectors whose rows may pass.
+    /// Returns the number of rows that pass the filter and have a vector.
     func vectorCount(_ filter: RowFilter) -> Int {
         guard let vectors else { return 0 }
         var count = 0
@@ -37,13 +38,13 @@ struct RecallView {
         return count
     }
 
-    /// nil: the row has no vector.
+    /// Returns the best cosine similarity among the row's passages, or nil if the row has no vector.
     func cosine(_ row: Int64, _ query: [Float]) -> Float? { cosines(row, query).max() }
 
     /// The vector of the row's first passage; nil if it has none.
     func vector(_ row: Int64) -> [Float]? { vectors?.first(row) ?? late[row]?.first }
 
-    /// For each of the row's passages that has a vector.
+    /// Returns the cosine similarity of each of the row's passages that has a vector.
     func cosines(_ row: Int64, _ query: [Float]) -> [Float] {
         if let vectors, vectors.has(row) { return vectors.cosines(row, query, countMax: passagesMax) }
         return (late[row] ?? []).filter { $0.count == query.count }.map {
@@ -51,11 +52,11 @@ struct RecallView {
         }
     }
 
-    /// Rows that may pass, nearest first.
+    /// Returns up to `count` rows that pass the filter, nearest first.
     func nearest(_ vector: [Float], count: Int, _ filter: RowFilter) throws(StoreError) -> [NearRow] {
         let found = try nearestIndexed(vector, count: count, filter)
         guard !late.isEmpty else { return found }
-        // The index goes on: meanwhile it may have been given the row's own.
+        // Avoid duplicates: the live index may have received a row's stored vector since this view was taken.
         let known = Set(found.map(\.row))
         let lateRows = awaiting.filter { row in
             !known.contains(row) && directory.packed(row).map(filter.passes) == true
@@ -70,7 +71,7 @@ struct RecallView {
     ) throws(StoreError) -> [NearRow] {
         guard let vectors, let query = vectors.prepared(vector), count > 0 else { return [] }
         do throws(VectorIndexError) {
-            // Only a bitmap can leave out later passages.
+            // Only a bitmap search can exclude the passages after the first.
             let takesAll = passagesMax > 1 || vectors.slots.passageCount == vectors.count
             if takesAll, !filter.isSelective, let found = try nearestOfAll(query, count: count, filter, vectors) {
                 return found
@@ -81,8 +82,8 @@ struct RecallView {
         }
     }
 
-    /// Where almost every row passes: the others are left out afterwards.
-    /// - Returns: nil when too many had to be.
+    /// Searches without the filter and applies it afterwards, which is suitable when almost every row passes.
+    /// - Returns: nil if too few results passed the filter.
     private func nearestOfAll(
         _ query: [Float], count: Int, _ filter: RowFilter, _ vectors: RowVectors
     ) throws(VectorIndexError) -> [NearRow]? {
@@ -108,26 +109,27 @@ struct RecallView {
         return Array(rows(found, filter).prefix(count))
     }
 
-    /// Searches for more and more vectors until they belong to enough rows, because a long memory may take many places.
-    /// - Returns: also whether there are no more.
+    /// Repeats the search with more results until they cover enough distinct rows, because a long memory can contribute
+    /// many passages.
+    /// - Returns: the matches, and whether the index has no further ones.
     private func matches(
         rows wanted: Int, _ vectors: RowVectors, _ search: (Int) throws(VectorIndexError) -> [VectorMatch]
     ) throws(VectorIndexError) -> (found: [VectorMatch], areAll: Bool) {
         let laterCount = passagesMax > 1 ? vectors.slots.passageCount - vectors.count : 0
-        let askedMax = min(wanted * passagesMax, wanted + laterCount)
-        var asked = min(askedMax, wanted + wanted / 2)
+        let requestedMax = min(wanted * passagesMax, wanted + laterCount)
+        var requested = min(requestedMax, wanted + wanted / 2)
         while true {
-            let found = try search(asked)
-            guard found.count >= asked, asked < askedMax else { return (found, found.count < asked) }
+            let found = try search(requested)
+            guard found.count >= requested, requested < requestedMax else { return (found, found.count < requested) }
             let rowCount = Set(found.map { PassageKey($0.key).row }).count
             guard rowCount < wanted else { return (found, false) }
-            asked = min(askedMax, 1 + asked * wanted * 3 / (2 * rowCount))
+            requested = min(requestedMax, 1 + requested * wanted * 3 / (2 * rowCount))
         }
     }
 
     private func breadth(_ wanted: Int) -> Int { max(Search.breadthMin, Search.breadthFactor * wanted) }
 
-    /// Each row once, by its best match.
+    /// Filters the matches and keeps the best one of each row.
     private func rows(_ found: [VectorMatch], _ filter: RowFilter) -> [NearRow] {
         var seen = Set<Int64>(minimumCapacity: found.count)
         return found.compactMap { match in
@@ -139,7 +141,7 @@ struct RecallView {
         }
     }
 
-    /// Every row that may pass, once.
+    /// Calls `body` once for every row that passes the filter.
     func eachPassing(_ filter: RowFilter, _ body: (Int64) -> Void) {
         let isListed = share(filter) <= Search.listedShareMax
         guard isListed, let namespaces = filter.namespaces else {
@@ -151,7 +153,7 @@ struct RecallView {
     }
 }
 
-/// A row and the cosine of its vector with the question's.
+/// A row and the cosine similarity between its vector and the query's.
 struct NearRow {
     var row: Int64
     var cosine: Float

@@ -1,61 +1,62 @@
-/// What recall filters by, of every row, in memory: a filter must act while the indexes are searched, and asking SQLite
-/// about each candidate would cost more than the search.
+/// An in-memory table of the fields that recall filters on, for every row. Filters must be applied during the index
+/// searches, and querying SQLite for each candidate would cost more than the search itself.
 ///
-/// The directory holds these facts packed by row number, and knows which rows are neighbours in a namespace. It may
-/// pass a row that SQL would not (times are cut to seconds, tags to three bits each), because SQL checks every row that
-/// leaves. It must never keep back a row that SQL would pass.
+/// The directory packs these fields by row number, and links each row to its neighbours in the namespace. It is lossy
+/// (times are truncated to seconds, and tags form a Bloom filter), so it may pass a row that SQL rejects; SQL checks
+/// every returned row. It must never reject a row that SQL would pass.
 struct RowDirectory {
     struct Packed: RowValue {
         static let vacant = Packed()
         var isVacant: Bool { namespace == 0 }
 
-        /// 0: there is no such row.
+        /// The namespace's number, or 0 if the row does not exist.
         var namespace: UInt32 = 0
         var tier: UInt8 = 0
         var scope: UInt8 = 0
-        /// Words in the text index; 0: not known, or too many for this field.
+        /// The row's token count in the full-text index; 0 if it is unknown or does not fit in this field.
         fileprivate var words: UInt16 = 0
         var standing = RowStanding()
-        /// `SortableTime`; `unknown` for texts without one, and for rows that never expire.
+        /// `created` and `expires` are `SortableTime` values. They are `unknown` if the text is not a timestamp or the
+        /// row never expires.
         var created: UInt64 = RowDirectory.unknown
         var expires: UInt64 = RowDirectory.unknown
-        /// Three bits for each tag.
+        /// A Bloom filter of the row's tags, with three bits per tag.
         var tagBits: UInt64 = 0
         var version: UInt64 = 0
-        /// Neighbours in the namespace in the order of rows; 0: none.
+        /// The adjacent rows of the same namespace in row order; 0 if there is none.
         var previous: Int64 = 0
         var next: Int64 = 0
 
-        /// In words, as the text index counts them; nil: it has to be asked.
+        /// The row's token count, or nil if it must be read from the full-text index.
         var length: Int? { words == 0 ? nil : Int(words) }
     }
     static let unknown = UInt64.max
     private var rows = RowChunks<Packed>()
     private var numbers: [[UInt8]: UInt32] = [:]
-    /// By number less one.
+    /// Indexed by the namespace's number minus one.
     private(set) var namespaces: [NamespaceFacts] = []
     var count: Int { rows.count }
 
     struct NamespaceFacts {
         var name: String
         var rows = 0
-        /// The row of the highest number.
+        /// The highest row number in the namespace.
         var last: Int64 = 0
     }
 
-    /// - Returns: nil when there is no such row.
+    /// Returns a row's packed fields, or nil if the row does not exist.
     func packed(_ row: Int64) -> Packed? { rows[row] }
 
-    /// No row has a higher number.
+    /// An upper bound on the row numbers in use.
     var rowLast: Int64 { rows.rowLast }
 
-    /// Rows of this number or a higher one.
+    /// Returns the number of rows at or above `row`.
     func count(from row: Int64) -> Int { rows.count(from: row) }
 
-    /// In ascending order.
+    /// Calls `body` for every row, in ascending order.
     func eachRow(_ body: (Int64, Packed) -> Void) { rows.each(body) }
 
-    /// From the last to the first.
+    /// Calls `body` for every row of a namespace, from the last to the first.
     func eachRow(ofNamespace number: UInt32, _ body: (Int64, Packed) -> Void) {
         var row = namespaces[Int(number) - 1].last
         while row != 0, let packed = packed(row) {
@@ -66,31 +67,31 @@ struct RowDirectory {
 
     func number(ofNamespace name: String) -> UInt32? { numbers[Array(name.utf8)] }
 
-    /// Whether no namespace has a letter beyond ASCII.
+    /// Whether all namespace names are ASCII.
     private(set) var hasPlainNamespaces = true
 
-    /// The one that has rows and looks like this; the name itself when there is none.
+    /// Returns the non-empty namespace that is canonically equivalent to `name`, or `name` itself if there is none.
     func namespace(alike name: String) -> String {
         if let number = number(ofNamespace: name), namespaces[Int(number) - 1].rows > 0 { return name }
-        // `==` compares as Unicode does.
+        // Swift's `==` compares strings by Unicode canonical equivalence.
         return namespaces.first { $0.rows > 0 && $0.name == name }?.name ?? name
     }
 
     // MARK: changes
 
-    mutating func write(_ row: Int64, _ facts: RowFacts) {
+    mutating func write(_ row: Int64, _ info: RowFacts) {
         guard row >= 0 else { return }
         let old = packed(row)
         var packed = Packed()
-        packed.namespace = number(for: facts.namespace)
-        packed.tier = facts.tier.rawValue
-        packed.scope = RowScope.number(facts.scope)
-        packed.created = SortableTime.pack(facts.createdAt) ?? RowDirectory.unknown
-        packed.expires = facts.expiresAt.flatMap(SortableTime.pack) ?? RowDirectory.unknown
-        packed.tagBits = facts.tags.reduce(0) { $0 | RowDirectory.tagBits($1) }
-        packed.version = facts.version
-        packed.standing = facts.standing
-        // A change of the text is measured by itself.
+        packed.namespace = number(for: info.namespace)
+        packed.tier = info.tier.rawValue
+        packed.scope = RowScope.number(info.scope)
+        packed.created = SortableTime.pack(info.createdAt) ?? RowDirectory.unknown
+        packed.expires = info.expiresAt.flatMap(SortableTime.pack) ?? RowDirectory.unknown
+        packed.tagBits = info.tags.reduce(0) { $0 | RowDirectory.tagBits($1) }
+        packed.version = info.version
+        packed.standing = info.standing
+        // Keep the token count. A change of the text is reported separately, through `measure`.
         packed.words = old?.words ?? 0
         if let old, old.namespace == packed.namespace {
             packed.previous = old.previous
@@ -112,10 +113,11 @@ struct RowDirectory {
         set(row, packed)
     }
 
-    /// - Parameter words: 0 if their number is not known.
+    /// Records a row's token count.
+    /// - Parameter words: 0 if the count is unknown.
     mutating func measure(_ row: Int64, words: Int) { change(row) { $0.words = UInt16(exactly: words) ?? 0 } }
 
-    /// No filter passes the row any more. This is for the copy that one question holds.
+    /// Makes every filter reject the row. Use it only on the copy of the directory that one query holds.
     mutating func hide(_ row: Int64) { change(row) { $0.expires = 0 } }
 
     mutating func remove(_ row: Int64) {
@@ -125,10 +127,10 @@ struct RowDirectory {
     }
 
     static func tagBits(_ tag: String) -> UInt64 {
-        // FNV-1a: the same on every node and in every process, though nothing depends on it.
+        // FNV-1a gives the same bits on every node and in every process, although nothing relies on that.
         var hash: UInt64 = 0xcbf2_9ce4_8422_2325
         for byte in ComposedText.of(tag).utf8 { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01b3 }
-        // The last bytes have hardly reached the high bits yet, and tags often differ only in those.
+        // Mix the hash, because the last bytes barely affect FNV's high bits and tags often differ only at the end.
         hash = (hash ^ (hash >> 32)) &* 0x9e37_79b9_7f4a_7c15
         var bits: UInt64 = 0
         for shift: UInt64 in [46, 52, 58] { bits |= 1 << ((hash >> shift) & 63) }
@@ -149,12 +151,13 @@ struct RowDirectory {
 
     // MARK: neighbours
 
-    /// Rows mostly come in ascending order; one that changed its namespace looks for its place from the end.
+    /// Inserts a row into its namespace's linked list. The search starts at the end, because rows arrive in ascending
+    /// order unless they have changed namespace.
     private mutating func link(_ row: Int64) {
         guard var packed = packed(row) else { return }
-        let place = Int(packed.namespace) - 1
+        let namespaceIndex = Int(packed.namespace) - 1
         var after: Int64 = 0
-        var before = namespaces[place].last
+        var before = namespaces[namespaceIndex].last
         var steps = 0
         while before > row, steps < RowDirectory.linkStepsMax, let other = self.packed(before) {
             after = before
@@ -166,20 +169,21 @@ struct RowDirectory {
         set(row, packed)
         if before != 0 { change(before) { $0.next = row } }
         if after != 0 { change(after) { $0.previous = row } }
-        namespaces[place].rows += 1
-        if after == 0 { namespaces[place].last = row }
+        namespaces[namespaceIndex].rows += 1
+        if after == 0 { namespaces[namespaceIndex].last = row }
     }
 
-    /// Beyond it a moved row stands where the search ended: a neighbour is a hint, not a fact.
+    /// Limits the search for a moved row's position. The row is inserted where the search stops, which is acceptable
+    /// because neighbours are only a ranking hint.
     private static let linkStepsMax = 1_000
 
     private mutating func unlink(_ row: Int64) {
         guard let packed = packed(row) else { return }
-        let place = Int(packed.namespace) - 1
+        let namespaceIndex = Int(packed.namespace) - 1
         if packed.previous != 0 { change(packed.previous) { $0.next = packed.next } }
         if packed.next != 0 { change(packed.next) { $0.previous = packed.previous } }
-        namespaces[place].rows -= 1
-        if namespaces[place].last == row { namespaces[place].last = packed.previous }
+        namespaces[namespaceIndex].rows -= 1
+        if namespaces[namespaceIndex].last == row { namespaces[namespaceIndex].last = packed.previous }
     }
 
     private mutating func change(_ row: Int64, _ body: (inout Packed) -> Void) {
@@ -189,10 +193,10 @@ struct RowDirectory {
     }
 }
 
-/// The scopes of memories as bits of a mask.
+/// Numbers the visibility scopes of memories, for use as bit positions in a mask.
 enum RowScope {
     static let names = ["private", "team", "unit", "org", "collective"]
-    /// Any other text; visible only where no position is asked for.
+    /// The number for any unknown scope. Such rows are visible only to queries without a viewing namespace.
     static let other = UInt8(names.count)
 
     static func number(_ scope: String) -> UInt8 {

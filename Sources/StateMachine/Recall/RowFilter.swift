@@ -1,19 +1,19 @@
-/// The conditions of a recall, as far as the directory knows them: cheap enough to be asked about every candidate.
+/// The conditions of a recall that can be checked against `RowDirectory`, cheaply enough to test every candidate.
 ///
-/// The filter may pass too many rows, but must never keep back one that the same conditions in SQL let pass.
+/// The filter may pass extra rows, but must never reject a row that the same conditions accept in SQL.
 struct RowFilter {
-    /// By number of the namespace: bits of the scopes that pass. nil: all.
+    /// For each namespace, a mask of the scopes that pass; nil if all rows pass.
     private var scopesByNamespace: [UInt8]?
     private var tier: UInt8?
     private var since: UInt64 = 0
     private var until: UInt64 = .max
     private var now: UInt64 = 0
     private var tagBits: UInt64 = 0
-    /// Of `SortableTime`. If there are any, a row must have been made in one of them.
+    /// Ranges of `SortableTime`. If there are any, a row must have been created in one of them.
     private var periods: [Range<UInt64>] = []
     private static let everyScope: UInt8 = .max
 
-    /// Whether anything but expiry is asked for.
+    /// Whether the filter has any condition other than expiry.
     private(set) var isSelective = false
 
     init(_ query: RecallQuery, now: String, directory: RowDirectory) {
@@ -24,22 +24,22 @@ struct RowFilter {
         for tag in query.tags { tagBits |= RowDirectory.tagBits(tag) }
         isSelective = tier != nil || since > 0 || until < .max || tagBits != 0
         restrictNamespaces(query, directory)
-        if let position = query.asAgent { restrictScopes(position, directory) }
+        if let viewingNamespace = query.asAgent { restrictScopes(viewingNamespace, directory) }
         if let namespaces = query.namespaces { confine(to: namespaces, directory) }
     }
 
-    /// All rows of some namespaces.
+    /// Creates a filter that passes all rows of the given namespaces.
     init(_ namespaces: NamespaceSet, directory: RowDirectory) { confine(to: namespaces, directory) }
 
     private mutating func confine(to namespaces: NamespaceSet, _ directory: RowDirectory) {
         isSelective = true
         var scopes = scopesByNamespace ?? [UInt8](repeating: Self.everyScope, count: directory.namespaces.count)
-        for (place, facts) in directory.namespaces.enumerated()
-        where scopes[place] != 0 && !namespaces.contains(facts.name) { scopes[place] = 0 }
+        for (namespaceIndex, info) in directory.namespaces.enumerated()
+        where scopes[namespaceIndex] != 0 && !namespaces.contains(info.name) { scopes[namespaceIndex] = 0 }
         scopesByNamespace = scopes
     }
 
-    /// Lets only those of its rows pass that were made on one of these days since 1970.
+    /// Returns a filter that also requires a row to have been created in one of these ranges of days since 1970.
     func made(in days: [ClosedRange<Int>]) -> RowFilter {
         var filter = self
         filter.isSelective = true
@@ -55,16 +55,16 @@ struct RowFilter {
         if !periods.isEmpty, !periods.contains(where: { $0.contains(row.created) }) { return false }
         if let tier, tier != row.tier { return false }
         guard let scopesByNamespace else { return true }
-        let place = Int(row.namespace) - 1
-        return place < scopesByNamespace.count && scopesByNamespace[place] & (1 << row.scope) != 0
+        let namespaceIndex = Int(row.namespace) - 1
+        return namespaceIndex < scopesByNamespace.count && scopesByNamespace[namespaceIndex] & (1 << row.scope) != 0
     }
 
-    /// Numbers of the namespaces of which any row may pass; nil: all.
+    /// The numbers of the namespaces in which rows may pass, or nil for all namespaces.
     var namespaces: [UInt32]? {
         scopesByNamespace.map { scopes in scopes.indices.filter { scopes[$0] != 0 }.map { UInt32($0 + 1) } }
     }
 
-    /// How many rows they hold; nil: all of the directory.
+    /// Returns the total number of rows in the filter's namespaces, or nil if it does not restrict namespaces.
     func namespaceRows(_ directory: RowDirectory) -> Int? {
         namespaces.map { $0.reduce(0) { $0 + directory.namespaces[Int($1) - 1].rows } }
     }
@@ -84,19 +84,19 @@ struct RowFilter {
         case .subtree:
             allow(namespace)
             let prefix = Array((namespace + "/").utf8)
-            for (place, facts) in directory.namespaces.enumerated() where facts.name.utf8.starts(with: prefix) {
-                scopes[place] = Self.everyScope
+            for (namespaceIndex, info) in directory.namespaces.enumerated() where info.name.utf8.starts(with: prefix) {
+                scopes[namespaceIndex] = Self.everyScope
             }
         }
         scopesByNamespace = scopes
     }
 
-    private mutating func restrictScopes(_ position: String, _ directory: RowDirectory) {
+    private mutating func restrictScopes(_ viewingNamespace: String, _ directory: RowDirectory) {
         isSelective = true
-        let visibility = Visibility(from: position)
+        let visibility = Visibility(from: viewingNamespace)
         var scopes = scopesByNamespace ?? [UInt8](repeating: Self.everyScope, count: directory.namespaces.count)
-        for (place, facts) in directory.namespaces.enumerated() where scopes[place] != 0 {
-            scopes[place] &= visibility.scopes(in: facts.name)
+        for (namespaceIndex, info) in directory.namespaces.enumerated() where scopes[namespaceIndex] != 0 {
+            scopes[namespaceIndex] &= visibility.scopes(in: info.name)
         }
         scopesByNamespace = scopes
     }

@@ -1,13 +1,13 @@
-/// What a row has in the formulas of v0.6.3 apart from its words, kept in memory as an upper bound.
+/// An in-memory upper bound on the non-lexical part of a row's score in the v0.6.3 ranking formulas.
 ///
-/// SQL computes the score. With this bound, a row that cannot be among the best need not be read for it.
+/// SQL computes the exact score. The bound avoids reading rows that cannot be among the best.
 struct RowStanding: Hashable {
     /// `StoreReader.weights`, rounded up.
     private var weights: Float = .infinity
-    /// Of `updated_at`, since 1970 and rounded up. The largest number stands for any other time, and for none.
+    /// `updated_at` in seconds since 1970, rounded up. `UInt32.max` means that it is out of range or not a timestamp.
     private var updatedSeconds = UInt32.max
 
-    /// Nothing is known, so any score is possible.
+    /// Creates an infinite bound, for a row about which nothing is known.
     init() {}
 
     init(priority: Int64, accessCount: Int64, confidence: Double, updatedAt: String) {
@@ -15,11 +15,11 @@ struct RowStanding: Hashable {
         updatedSeconds = Timestamp.instant(updatedAt).flatMap { UInt32(exactly: $0.seconds + 1) } ?? .max
     }
 
-    /// At least `StoreReader.weights` and `StoreReader.recency` together.
-    /// - Parameter nowSeconds: since 1970, rounded down.
+    /// Returns an upper bound on the sum of `StoreReader.weights` and `StoreReader.recency`.
+    /// - Parameter nowSeconds: the current time in seconds since 1970, rounded down.
     func scoreMax(nowSeconds: Int64) -> Double {
         let ageDays = Double(nowSeconds - Int64(updatedSeconds)) / 86_400
-        // Recency grows without bound towards ten days ahead.
+        // The recency term goes to infinity as `updated_at` approaches ten days in the future.
         guard updatedSeconds != .max, ageDays > -9 else { return .infinity }
         return Double(weights) + 1 / (1 + ageDays * 0.1)
     }

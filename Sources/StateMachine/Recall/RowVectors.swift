@@ -1,16 +1,16 @@
 import VectorIndex
 
-/// The vectors of rows: the nearest-neighbour index, and where in it each row is.
+/// The vectors of rows: a nearest-neighbour index, and a table that maps each row to its slots in that index.
 ///
-/// A copy is what a read works with: its table of slots stands still, the index behind it goes on. What the index was
-/// given since is met again by key (`SlotsAfter`), so a row whose vector is replaced during a search is found with the
-/// old or the new one.
-/// All vectors must be of one model. They go in at unit length, padded to what the kernels want.
+/// A read works on a copy, whose slot table is frozen while the shared index keeps changing. Slots appended later are
+/// matched by key (`SlotsAfter`), so a row whose vector is replaced during a search is found with either the old or the
+/// new vector. All vectors must come from one model. They are normalized and padded to the dimension that the kernels
+/// require.
 struct RowVectors {
     let index: VectorIndex
     private(set) var slots = SlotTable()
-    /// Slots of the index that were taken when `slots` was as it is: later ones may belong to rows that `slots` has
-    /// elsewhere.
+    /// The index's slot count when `slots` was last updated. Later slots may hold newer vectors for rows that `slots`
+    /// maps elsewhere.
     private(set) var slotCount = 0
     let dimension: Int
 
@@ -28,19 +28,21 @@ struct RowVectors {
 
     func has(_ row: Int64) -> Bool { slots.slot(row) != nil }
 
-    /// - Returns: what the index takes; nil for a vector of another length, or of no direction.
+    /// Normalizes and pads a vector for the index.
+    /// - Returns: nil if the vector has the wrong dimension, or its length is zero or not finite.
     func prepared(_ vector: [Float]) -> [Float]? {
         guard vector.count == dimension else { return nil }
         let length = Self.length(of: vector)
         guard length.isFinite, length > 1e-6 else { return nil }
-        // What comes from the model is of unit length but for its last bits, which are to stay.
+        // The model's vectors already have unit length up to rounding. Leave their bits unchanged.
         var prepared = abs(length - 1) < 1e-3 ? vector : vector.map { $0 / length }
         let padding = index.parameters.dimension - dimension
         if padding > 0 { prepared += repeatElement(0, count: padding) }
         return prepared
     }
 
-    /// Sixteen sums, because a recall asks for each candidate and one sum would wait for every addition.
+    /// Computes the Euclidean norm with 16 parallel sums. Recall calls this for every candidate, and a single sum would
+    /// serialize the additions.
     private static func length(of vector: [Float]) -> Float {
         var sums = SIMD16<Float>.zero
         let whole = vector.count - vector.count % sums.scalarCount
@@ -54,8 +56,9 @@ struct RowVectors {
         return vector[whole...].reduce(sums.sum()) { $0 + $1 * $1 }.squareRoot()
     }
 
-    /// - Parameter passages: in their order; those from the first unusable one on are left out.
-    /// - Returns: whether the row has them all now.
+    /// Replaces a row's vectors.
+    /// - Parameter passages: one vector per passage, in order. The first invalid vector and all after it are skipped.
+    /// - Returns: whether all vectors were stored.
     mutating func set(_ row: Int64, _ passages: [[Float]]) throws(VectorIndexError) -> Bool {
         var count = 0
         while count < passages.count, let prepared = prepared(passages[count]) {
@@ -78,7 +81,7 @@ struct RowVectors {
         }
     }
 
-    /// Knows a row again that the index already has.
+    /// Adds to the slot table a row whose vectors are already in the index.
     mutating func adopt(_ row: Int64) {
         for passage in 0..<Passages.vectorsMax {
             let key = PassageKey(row: row, passage: passage)
@@ -87,7 +90,7 @@ struct RowVectors {
         }
     }
 
-    /// Moves to another index, with everything in it.
+    /// Switches to another index and its slot table.
     mutating func move(to other: VectorIndex, slots table: SlotTable) {
         self = RowVectors(VectorModel(tag: "", dimension: dimension), index: other)
         slots = table
@@ -106,7 +109,7 @@ struct RowVectors {
         return found
     }
 
-    /// For each of the row's first passages.
+    /// Returns the cosine similarity of each of the row's first `countMax` passages.
     func cosines(_ row: Int64, _ query: [Float], countMax: Int) -> [Float] {
         guard has(row), let prepared = prepared(query) else { return [] }
         var found: [Float] = []

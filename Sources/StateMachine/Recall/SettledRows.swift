@@ -1,8 +1,8 @@
-/// What is in memory of the rows, as far as it holds for one reader's snapshot.
+/// The entries of `RowDirectory` that are valid for one reader's SQLite snapshot.
 ///
-/// The directory may be a moment ahead of a snapshot or behind it. Whoever spares a lookup in SQLite by it needs facts
-/// that the snapshot has too. Only touches change a row without changing its version. So tier, expiry and standing may
-/// be those of a moment later, and the standing is then higher.
+/// The directory may be slightly ahead of or behind a snapshot, so an entry can replace a SQLite lookup only if the
+/// snapshot has the same version of the row. Only a touch changes a row without changing its version. The tier, expiry
+/// and score bound may therefore be slightly newer than the snapshot, in which case the bound is higher.
 struct SettledRows {
     let directory: RowDirectory
     private let appliedIndex: UInt64
@@ -15,7 +15,7 @@ struct SettledRows {
         self.appliedIndex = appliedIndex
     }
 
-    /// nil: the row has changed since the snapshot, and SQLite has to be asked.
+    /// Returns nil if the row has changed since the snapshot, in which case it must be read from SQLite.
     subscript(row: Int64) -> RowDirectory.Packed? {
         guard let packed = directory.packed(row), packed.version <= appliedIndex else { return nil }
         return packed

@@ -1,57 +1,61 @@
-/// What the memories nearest to a question have in common: a language, the names of two speakers, a turn of phrase.
+/// Corrects cosine similarities for what the query's nearest memories have in common, such as a language, the names of
+/// two speakers or a stock phrase.
 ///
-/// A memory that consists of little else is near to every question about that store, and answers none. So a memory
-/// loses by being more like this crowd than its members are on average, and gains by being less like it.
+/// A memory that contains little else is close to every query on that store but answers none. A memory is therefore
+/// penalized if it is closer to the centroid of these neighbours than they are on average, and rewarded if it is
+/// farther.
 struct SharedMeaning {
-    /// The mean of fewer memories is a subject of its own rather than a background.
+    /// Minimum number of neighbours. The centroid of fewer memories represents a topic, not a common background.
     static let crowdMin = 20
-    /// A multilingual model puts the language into every vector, so there is always much to take out.
+    /// A multilingual model encodes the language in every vector, so there is always a large common component to
+    /// remove.
     private static let weightOfMultilingual = 0.8
-    /// A loose crowd shares little but the subject of the question, which has to stay. So the weight grows with the mean
-    /// cosine between its members.
+    /// Loosely related neighbours share little except the query's topic, which must be preserved. The weight therefore
+    /// grows with the mean cosine similarity between the neighbours.
     private static let weightPerLikeness = 1.6
     private static let weightMax = 0.9
-    /// The crowd may also be the answer, and then anything unlike it must not gain for that alone. So a memory gains at
-    /// most this much, and at most some times its lead over the middle of the crowd.
+    /// The neighbours may themselves be the right results, so being unlike them must not be enough to win. The bonus is
+    /// capped at `gainMax`, and at `gainPerLead` times the memory's lead over the neighbours' median similarity.
     private static let gainMax = 0.2
     private static let gainPerLead = 3.0
 
-    /// The mean of the crowd's vectors, as a direction of unit length and its length.
+    /// The centroid of the neighbours' vectors, split into a unit `direction` and its `length`.
     private let direction: [Float]
     private let length: Double
-    /// So much of that mean is taken out of the question.
+    /// The fraction of the centroid that is subtracted from the query.
     private let weight: Double
-    /// The median of the crowd's cosines with the question.
+    /// The median of the neighbours' cosine similarities to the query.
     private let middleCosine: Double
 
     /// - Parameters:
-    ///   - nearest: in descending order.
-    ///   - isMultilingual: whether the model of their vectors is.
-    /// - Returns: nil if they are too few, or have nothing in common.
+    ///   - nearest: the query's nearest rows, in descending order of similarity.
+    ///   - isMultilingual: whether the embedding model is multilingual.
+    /// - Returns: nil if there are too few rows or their centroid is zero.
     init?(of nearest: ArraySlice<NearRow>, _ view: RecallView, isMultilingual: Bool) {
-        let crowd = nearest.compactMap { view.vector($0.row) }
-        guard crowd.count >= Self.crowdMin else { return nil }
+        let neighbours = nearest.compactMap { view.vector($0.row) }
+        guard neighbours.count >= Self.crowdMin else { return nil }
         middleCosine = Double(nearest[nearest.startIndex + nearest.count / 2].cosine)
-        var sum = crowd[0]
-        for vector in crowd.dropFirst() {
+        var sum = neighbours[0]
+        for vector in neighbours.dropFirst() {
             for index in 0..<min(sum.count, vector.count) { sum[index] += vector[index] }
         }
         let sumLength = sum.reduce(0) { $0 + $1 * $1 }.squareRoot()
         guard sumLength > 1e-3 else { return nil }
         direction = sum.map { $0 / sumLength }
-        length = Double(sumLength) / Double(crowd.count)
+        length = Double(sumLength) / Double(neighbours.count)
         weight =
             isMultilingual ? Self.weightOfMultilingual : min(Self.weightMax, Self.weightPerLikeness * length * length)
     }
 
-    /// What to add to a row's cosine with the question. It is 0 for a row that is as much like the crowd as its members.
+    /// Returns the amount to add to a row's cosine similarity. It is 0 for a row that is as close to the centroid as
+    /// the average neighbour.
     func correction(of row: Int64, cosine: Double, question: [Float], _ view: RecallView) -> Double {
-        let likenesses = view.cosines(row, direction)
-        // A long memory is judged by the passage that its cosine comes from.
-        let cosines = likenesses.count > 1 ? view.cosines(row, question) : []
+        let similarities = view.cosines(row, direction)
+        // For a long memory, use the passage that is most similar to the query.
+        let cosines = similarities.count > 1 ? view.cosines(row, question) : []
         let passage = cosines.indices.max { cosines[$0] < cosines[$1] } ?? 0
-        guard passage < likenesses.count else { return 0 }
-        let correction = weight * length * (length - Double(likenesses[passage]))
+        guard passage < similarities.count else { return 0 }
+        let correction = weight * length * (length - Double(similarities[passage]))
         return min(correction, Self.gainMax, Self.gainPerLead * max(0, cosine - middleCosine))
     }
 }

@@ -1,13 +1,13 @@
-/// Where in the vector index the vectors of a row are.
+/// Maps each row and passage to its slot in the vector index.
 ///
-/// The index itself has the last word, because a slot named here may have been vacated since this copy was taken.
+/// The index is authoritative, because a slot may have been removed since this copy of the table was made.
 struct SlotTable {
-    /// By passage. Most rows are in the first only.
+    /// One table per passage number. Most rows appear only in the first.
     private var slots = [RowChunks<UInt32>()]
 
-    /// Rows that have one.
+    /// The number of rows that have a vector.
     var count: Int { slots[0].count }
-    /// The vectors of all rows together.
+    /// The total number of vectors of all rows.
     var passageCount: Int { slots.reduce(0) { $0 + $1.count } }
 
     func slot(_ row: Int64, passage: Int = 0) -> Int? {
@@ -28,8 +28,8 @@ struct SlotTable {
     }
 }
 
-/// What a vector is called in the index. That of a first passage is the number of its row, as in the files of builds that
-/// had no others.
+/// The key of a passage's vector in the index. For the first passage it equals the row number, which keeps index files
+/// from releases without passages valid.
 struct PassageKey {
     private static let rowBits: Int64 = 56
 

@@ -1,9 +1,9 @@
-/// Timestamps as numbers whose order is that of their texts.
+/// Packs timestamps into integers that sort in the same order as their text.
 ///
-/// The number packs only the first 19 characters, `YYYY-MM-DDTHH:MM:SS`, so two texts with one number may differ behind
-/// them. Whoever filters by it must let equals pass and look at the text later.
+/// Only the first 19 characters, `YYYY-MM-DDTHH:MM:SS`, are packed, so different timestamps can have the same number. A
+/// filter must pass equal numbers and compare the full text later.
 enum SortableTime {
-    /// - Returns: nil for a text that does not begin like a timestamp; it has no place in this order.
+    /// - Returns: nil if the text does not start with a timestamp.
     static func pack(_ text: String) -> UInt64? {
         var packed: UInt64 = 0
         var position = 0
@@ -27,8 +27,9 @@ enum SortableTime {
 
     private static let earliest = Array("0000-00-00T00:00:00".utf8)
 
-    /// The text may end early, as a bare date does. It is no later than any text that does not come before it, and no
-    /// earlier than any that does not come after it.
+    /// Packs a filter bound that may be truncated, such as a bare date, by padding it with zeros. Any timestamp that
+    /// sorts at or after the text packs to at least the result, and any that sorts at or before it packs to at most the
+    /// result.
     static func packBound(_ text: String) -> UInt64? {
         let given = Array(text.utf8.prefix(earliest.count))
         return pack(String(decoding: given + earliest.dropFirst(given.count), as: UTF8.self))

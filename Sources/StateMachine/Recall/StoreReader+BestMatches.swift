@@ -1,47 +1,50 @@
-// The best matches of a text query by the formulas of v0.6.3, for search and for `ranking=compat`.
+// Top-k full-text search with the v0.6.3 ranking formulas, for search and for `ranking=compat`.
 //
-// The answer is that of scoring every match and sorting them. But reading a row costs many times as much as passing it
-// in the text index. So a row is read only if what is in memory of it may beat the worst of the best so far.
+// The result equals that of scoring and sorting every match. However, reading a row costs many times as much as
+// skipping it in the full-text index, so a row is read only if its in-memory score bound can beat the current k-th best
+// score.
 
 struct ScoredMatch {
     var row: Int64
     var id: String
     var textRank: Double
-    /// Minus infinity for a row without a score, which comes last.
+    /// Negative infinity for a row whose score is NULL, so that it sorts last.
     var score: Double
 }
 
 extension StoreReader {
     enum Formula {
         case search
-        /// It adds a bonus for the tier. v0.6.3 fails the whole query on a row without recency; here the row only loses it.
+        /// Adds a tier bonus. v0.6.3 fails the whole query if a row's recency is NULL; here that row just gets no
+        /// recency.
         case recall
     }
 
     private static let tierBonuses = [0.0, 1.0, 3.0]
-    /// The bound and the score add the same numbers in different orders.
+    /// Tolerance for floating-point error, because the bound and the score add the same numbers in different orders.
     private static let roundingError = 1e-9
 
+    /// Returns the highest-scoring matches of a full-text query.
     /// - Parameters:
-    ///   - match: in FTS5's language.
-    ///   - conditions: on `memories`.
-    ///   - wanted: its limit counts. Its filters are tried in memory first, so none may be stricter than `conditions`.
-    /// - Returns: best first, and equals by id.
+    ///   - match: an FTS5 query.
+    ///   - conditions: SQL conditions on `memories`.
+    ///   - wanted: supplies the limit and the in-memory prefilter, which must not be stricter than `conditions`.
+    /// - Returns: the matches, best first, with ties ordered by id.
     func bestMatches(
         _ match: String, _ conditions: QueryParts, wanted: RecallQuery, by formula: Formula, now: String
     ) throws(StoreError) -> [ScoredMatch] {
         let limit = Int(Self.limit(wanted.limit))
-        let standing =
+        let metadataScore =
             formula == .search
             ? "\(Self.weights) + \(Self.recency)"
             : "\(Self.weights) + \(Self.tierBonus) + coalesce(\(Self.recency), 0.0)"
         var parts = QueryParts()
         parts.require("memories_fts MATCH ? AND may_lead(memories_fts)", .text(match))
         parts.append(conditions)
-        // The newest rows have the best recency, so with them first the bar rises soonest.
+        // Scan the newest rows first. They have the best recency, so the pruning threshold rises fastest.
         let statement = try database.statement(
             """
-            SELECT memories.row, memories.id, own_rank(memories_fts), own_rank(memories_fts) + \(standing)
+            SELECT memories.row, memories.id, own_rank(memories_fts), own_rank(memories_fts) + \(metadataScore)
             FROM memories_fts CROSS JOIN memories ON memories.row = memories_fts.rowid \(parts.whereClause)
             ORDER BY memories_fts.rowid DESC
             """)
@@ -74,10 +77,10 @@ extension StoreReader {
         guard let settled = settledRows, let nowSeconds = Timestamp.instant(now)?.seconds else {
             return { _ in OwnRank.Facts() }
         }
-        // A touch may have changed tier and expiry since the snapshot, so SQL alone judges these.
+        // A touch may have changed the tier and expiry since the snapshot, so only SQL checks those.
         var lasting = wanted
         lasting.tier = nil
-        // Making the filter may take a look at every namespace, which pays only for more matches than there are of those.
+        // Building the filter may scan every namespace, so it is deferred until there are more matches than namespaces.
         var filter = RowFilter?.none
         var unfilteredCount = settled.directory.namespaces.count
         let bonuses = formula == .recall ? Self.tierBonuses : Self.tierBonuses.map { _ in 0 }
@@ -85,10 +88,10 @@ extension StoreReader {
             guard let packed = settled[row] else { return OwnRank.Facts() }
             unfilteredCount -= 1
             if filter == nil, unfilteredCount < 0 { filter = RowFilter(lasting, now: "", directory: settled.directory) }
-            let standing = packed.standing.scoreMax(nowSeconds: nowSeconds) + bonuses[Int(packed.tier)]
+            let bonusMax = packed.standing.scoreMax(nowSeconds: nowSeconds) + bonuses[Int(packed.tier)]
             return OwnRank.Facts(
                 mayPass: filter?.passes(packed) ?? true, length: packed.length,
-                standingMax: standing + Self.roundingError)
+                standingMax: bonusMax + Self.roundingError)
         }
     }
 }

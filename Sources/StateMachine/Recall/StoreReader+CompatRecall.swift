@@ -6,12 +6,12 @@ import Glibc
 /// `ranking=default`.
 extension StoreReader {
     private enum Compat {
-        /// Cosines of vector hits that matched no word count from here on.
+        /// A vector hit that matched no term is included only if its cosine similarity exceeds this.
         static let cosineMin = 0.2
-        /// Days after which half of a score is left, by tier.
+        /// The half-life of a score in days, indexed by tier.
         static let halfLifeDays = [7.0, 30.0, 365.0]
 
-        /// The share of the cosine falls with the length of the content.
+        /// The weight of the cosine similarity, which decreases with the length of the content.
         static func cosineShare(contentBytes: Int) -> Double {
             if contentBytes <= 500 { return 0.5 }
             if contentBytes >= 5_000 { return 0.15 }
@@ -19,17 +19,17 @@ extension StoreReader {
         }
     }
 
-    /// What the blend needs of a row.
+    /// The fields of a row that the hybrid formula uses.
     private struct BlendFacts {
         var contentBytes: Int
         var tier: Int
-        /// nil: `created_at` is no timestamp.
+        /// nil if `created_at` is not a timestamp.
         var ageDays: Double?
     }
 
     func compatHits(_ query: RecallQuery, _ view: RecallView, now: String) throws(StoreError) -> [RecallHit] {
         let found = try verified(compatCandidates(query, view, now: now), query, now: now)
-        // Several times the limit are looked for by meaning, so a few that SQL refuses push nothing out.
+        // The vector search fetches several times the limit, so a few rows rejected by SQL do not displace any results.
         guard found.hits.count < query.limit, found.refused > query.limit else { return found.hits }
         let exact = try exactView(view, for: query, now: now)
         return try verified(compatCandidates(query, exact, now: now), query, now: now).hits
@@ -45,8 +45,8 @@ extension StoreReader {
         let best = pool.reduce(1.0) { max($0, $1.score) }
         let words = Set(pool.map(\.row))
         let wanted = max(5 * query.limit, 50)
-        for place in pool.indices {
-            pool[place].parts.cosine = view.cosine(pool[place].row, vector).map(Double.init)
+        for offset in pool.indices {
+            pool[offset].parts.cosine = view.cosine(pool[offset].row, vector).map(Double.init)
         }
         let filter = RowFilter(query, now: now, directory: view.directory)
         for hit in try view.nearest(vector, count: wanted, filter) {
@@ -58,11 +58,11 @@ extension StoreReader {
         }
         var blended: [RecallCandidate] = []
         for var candidate in pool {
-            guard let facts = try blendFacts(candidate.row, now: now) else { continue }
-            let share = Compat.cosineShare(contentBytes: facts.contentBytes)
+            guard let inputs = try blendFacts(candidate.row, now: now) else { continue }
+            let share = Compat.cosineShare(contentBytes: inputs.contentBytes)
             let blend = share * (candidate.parts.cosine ?? 0) + (1 - share) * candidate.score / best
-            let halfLife = Compat.halfLifeDays[min(max(0, facts.tier), 2)]
-            let age = facts.ageDays ?? 0
+            let halfLife = Compat.halfLifeDays[min(max(0, inputs.tier), 2)]
+            let age = inputs.ageDays ?? 0
             let decay = age <= 0 ? 1 : exp(-log(2) * age / halfLife)
             candidate.parts.meaning = decay * share * (candidate.parts.cosine ?? 0)
             candidate.parts.words *= decay * (1 - share) / best
@@ -89,7 +89,7 @@ extension StoreReader {
         }
     }
 
-    /// - Returns: nil when the row is not there.
+    /// - Returns: nil if the row does not exist.
     private func blendFacts(_ row: Int64, now: String) throws(StoreError) -> BlendFacts? {
         let statement = try database.statement(
             """

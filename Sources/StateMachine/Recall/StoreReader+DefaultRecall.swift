@@ -1,59 +1,68 @@
 import Glibc
 
-/// The default ranking: words and meaning together, and a share from what stands beside a good match.
+/// The default ranking, which blends lexical (BM25) and semantic scores and gives a bonus to the neighbours of good
+/// matches.
 ///
-/// docs/recall.md says how the candidates and weights were found. Nothing that changes with use counts, because a
-/// memory does not become a better answer by being recalled. The number of rows scored is bounded however common the
-/// words are, yet the answer is never empty while a row that passes holds one of them.
+/// docs/ranking.md explains how the candidates and weights were chosen. Values that change with use are ignored,
+/// because recalling a memory does not make it more relevant. The number of rows scored is bounded however common the
+/// terms are, but the result is never empty if a row that passes the filters contains one of them.
 extension StoreReader {
     enum Weights {
-        /// The cosine has this share; the rest is for the words.
+        /// The weight of the cosine similarity. The lexical score gets the remainder.
         static let meaning = 0.5
-        /// The same where the model knows the question's language and the words have no forms, so that they say less.
+        /// The semantic weight for a non-English query with a multilingual model. It is higher because such terms are
+        /// not inflected, which makes lexical matching weaker.
         static let meaningOfOtherLanguages = 0.75
-        /// Words count in full from this part of what a row with every word of the question would have. Below it the best
-        /// match by words is no good match, and is not to look like one.
+        /// A full lexical score requires at least this fraction of the BM25 score of a row that contains every term.
+        /// This keeps a weak best match from being normalized into a good one.
         static let goodMatch = 0.6
-        /// No lower rank counts in full: words that stand in half of all rows say nothing.
+        /// The lowest BM25 score that can count as a full match. Terms that occur in half of all rows carry no
+        /// information.
         static let rankMin = 0.25
-        /// What a word that stands nowhere adds to what every word would give: it may be misspelt.
+        /// The fraction of its weight that a term with no matches adds to the all-terms score. It is reduced because
+        /// the term may be misspelled.
         static let unknownWord = 0.5
-        /// The part of its weight that a word such as *yesterday* keeps: in a memory it mostly means another day.
+        /// The fraction of its weight that a relative time word such as *yesterday* keeps. In a memory it usually
+        /// refers to a different day.
         static let relativeWord = 0.1
-        /// What follows a good match, and what comes before it, get these shares of its score.
+        /// The fractions of a good match's score that the following and the preceding row receive.
         static let following = 0.2
         static let preceding = 0.05
-        /// The row behind the neighbour gets this part of that share.
+        /// The factor by which the neighbour bonus decays with each further row of distance.
         static let distant = 0.4
-        /// Cosines below are as good as none.
+        /// Cosine similarities below this are treated as no match.
         static let cosineMin = 0.15
-        /// A word in half of all rows or more weighs this much, so that a row with it still beats one without.
+        /// The minimum IDF, used for terms in at least half of all rows, so that a row with the term still beats one
+        /// without it.
         static let commonWord = 1e-6
     }
     enum Bounds {
-        /// Candidates by words, and by meaning.
+        /// The number of lexical candidates, and also the number of semantic candidates.
         static let pool = 120
-        /// The best, whose neighbours are looked at.
+        /// The number of top candidates whose neighbours receive a bonus.
         static let neighboured = 40
         static let neighbourDistance = 2
-        /// The best, whose replies come in whatever they say. Each costs a look at its row.
+        /// The number of top candidates whose replies are included regardless of their content. Each costs a row
+        /// lookup.
         static let replied = 5
-        /// Rows whose text rank is computed, unless more candidates are wanted.
+        /// Maximum number of rows scored with BM25, unless more candidates are requested.
         static let scored = 4_000
-        /// What is read of their texts to rank candidates by words that they were not found by: it is far more than that of
-        /// memories of usual length.
+        /// Maximum bytes of text read to score candidates against terms by which they were not retrieved. It is far
+        /// more than memories of typical length need.
         static let textBytes = 1 << 20
-        /// What the rows of the words asked for may cost together, in rows passed over; one that is scored costs as much
-        /// as some.
+        /// The budget for scanning the postings of the query terms, in rows skipped. Scoring a row costs `scoreCost`
+        /// more.
         static let walk = 20_000
         static let scoreCost = 5
-        /// Common words that are looked for together. Each costs a walk through its rows.
+        /// Maximum number of common terms in one AND query. Each costs a scan of its postings.
         static let wordsToMeet = 8
-        /// A word that a key finds in this many of its own rows is no secret from it, and is not counted further.
+        /// Counting a term's matches in a restricted key's own rows stops at this number. A term that common in those
+        /// rows reveals nothing about other namespaces.
         static let ownRows = 1_000
     }
 
-    /// Filters in memory may let rows pass that SQL does not: then there are more candidates, until enough is found.
+    /// Runs the default ranking. The in-memory filter may pass rows that SQL rejects, so the search is repeated with
+    /// more candidates if too few remain.
     func defaultHits(_ query: RecallQuery, _ view: RecallView, now: String) throws(StoreError) -> [RecallHit] {
         var pool = max(Bounds.pool, 3 * query.limit)
         var isFirst = true
@@ -63,7 +72,7 @@ extension StoreReader {
             let isFull = found.hits.count >= Int(StoreReader.limit(query.limit))
             if found.refused == 0 || isFull { return found.hits }
             if !isFirst, found.refused >= Bounds.pool {
-                // However large the pool, there may be more such rows in front of the answer.
+                // A larger pool may still be filled by rows that SQL rejects, so switch to an exact filter.
                 let exact = try exactView(view, for: query, now: now)
                 let passing = try defaultCandidates(query, exact, pool: pool, rareWordsSuffice: false, now: now)
                 return try verified(passing, query, now: now).hits
@@ -78,33 +87,35 @@ extension StoreReader {
         _ query: RecallQuery, _ view: RecallView, pool wanted: Int, rareWordsSuffice: Bool, now: String
     ) throws(StoreError) -> [RecallCandidate] {
         let filter = RowFilter(query, now: now, directory: view.directory)
-        let asked = askedTime(query, now: now)
-        var faint = asked == nil ? [] : AskedTime.relativeWords(in: query.context)
+        let constraint = askedTime(query, now: now)
+        var downweighted = constraint == nil ? [] : AskedTime.relativeWords(in: query.context)
         let foreign = query.isMultilingual ? OtherLanguages.tellingWords(of: query.context) : nil
         var query = query
         query.context = foreign ?? query.context
-        var timely: [Int64: RecallCandidate] = [:]
-        if case .within(let periods) = asked {
-            timely = try candidates(madeIn: periods, query, view, filter, faint: faint)
+        var fromPeriod: [Int64: RecallCandidate] = [:]
+        if case .within(let periods) = constraint {
+            fromPeriod = try candidates(madeIn: periods, query, view, filter, faint: downweighted)
         }
-        // Nothing is from that time, so the question may quote a memory that said *last week* long ago.
-        if timely.isEmpty { faint = [] }
-        let crowd = try query.vector.map { vector throws(StoreError) in try view.nearest(vector, count: wanted, filter)
+        // No row is from that period, so the query may be quoting an old memory that says *last week*. Use the full
+        // term weights.
+        if fromPeriod.isEmpty { downweighted = [] }
+        let neighbours = try query.vector.map { vector throws(StoreError) in
+            try view.nearest(vector, count: wanted, filter)
         }
-        let nearest = crowd?.filter { Double($0.cosine) > Weights.cosineMin }
+        let nearest = neighbours?.filter { Double($0.cosine) > Weights.cosineMin }
         let words =
             query.ranking == .vector
             ? WordScores()
             : try wordScores(
                 query, view, filter, wanted: wanted, rareOnesSuffice: rareWordsSuffice, near: nearest?.map(\.row) ?? [],
-                faint: faint)
+                faint: downweighted)
         var pool: [Int64: RecallCandidate] = [:]
         for (row, rank) in words.ranks { pool[row, default: RecallCandidate(row: row, score: 0)].parts.textRank = rank }
         for hit in nearest ?? [] {
             pool[hit.row, default: RecallCandidate(row: hit.row, score: 0)].parts.cosine = Double(hit.cosine)
         }
-        pool.merge(timely) { found, _ in found }
-        let background = (query.ranking == .default ? crowd ?? [] : []).prefix(Bounds.pool)
+        pool.merge(fromPeriod) { found, _ in found }
+        let background = (query.ranking == .default ? neighbours ?? [] : []).prefix(Bounds.pool)
         let scoring = DefaultScoring(
             fullRank: max(words.ranks.values.max() ?? 0, Weights.goodMatch * words.everyWord, Weights.rankMin),
             view: view, filter: filter, query: query,
@@ -113,11 +124,12 @@ extension StoreReader {
         let ranked = try scoring.ranked(pool) { (reply, turn) throws(StoreError) in
             try isReply(reply, to: turn, query, now: now)
         }
-        guard let asked else { return ranked }
-        return try weighed(ranked, by: asked, in: query.context, view, filter)
+        guard let constraint else { return ranked }
+        return try weighed(ranked, by: constraint, in: query.context, view, filter)
     }
 
-    /// The turn has to pass in SQL, or one that the caller cannot get would bring in what follows it.
+    /// Whether `reply` is a likely reply to `turn`. The turn must pass the SQL conditions, so that a row hidden from
+    /// the caller cannot pull in the row after it.
     private func isReply(_ reply: Int64, to turn: Int64, _ query: RecallQuery, now: String) throws(StoreError) -> Bool {
         guard let turn = try verified([RecallCandidate(row: turn, score: 0)], query, now: now).hits.first?.memory,
             Turns.asks(turn), let reply = try memoryIfPresent(row: reply)
@@ -125,8 +137,8 @@ extension StoreReader {
         return Turns.isLikelyReply(reply, to: turn)
     }
 
-    /// Text rank of the best rows with any of the question's words, and of those near in meaning.
-    /// - Parameter faint: words that count for less than their rarity says.
+    /// Computes BM25 scores for the best rows that contain any query term, and for the semantic candidates in `near`.
+    /// - Parameter downweighted: terms that get a lower weight than their IDF.
     func wordScores(
         _ query: RecallQuery, _ view: RecallView, _ filter: RowFilter, wanted: Int, rareOnesSuffice: Bool,
         near: [Int64], faint: Set<String> = []
@@ -135,30 +147,32 @@ extension StoreReader {
         let rowsMax = Int(Double(Bounds.walk) / (1 + Double(Bounds.scoreCost) * share))
         let terms = RecallTerms(query.context, cutter)
         var counted = try counted(terms, view.directory)
-        for (place, term) in terms.terms.enumerated() where faint.contains(term.word) {
-            counted[place].weight *= Weights.relativeWord
+        for (offset, term) in terms.terms.enumerated() where faint.contains(term.word) {
+            counted[offset].weight *= Weights.relativeWord
         }
         let phrases = counted.sorted { $0.rows < $1.rows }.filter { !$0.forms.isEmpty }
         guard share > 0, !phrases.isEmpty else { return WordScores() }
         let rare = rareOnes(phrases, rowsMax: rowsMax)
         var found = try ranks(rare, view, filter, wanted: wanted)
         var byAll = rare.count == phrases.count ? found : nil
-        // Without meaning, nothing else tells an old row from the many others that have its rarest words.
+        // Without a query vector, only the remaining terms can distinguish an old row from the many others that contain
+        // its rarest terms.
         let isCrowded =
             Double(phrases[0].rows) * share > Double(Bounds.scored) || (byAll == nil && found.count >= wanted)
         if query.vector == nil, isCrowded, phrases.count > 1 {
             let together = wordsToMeet(phrases, view, share: share)
             found.merge(try ranks(together, joinedBy: "AND", view, filter, wanted: wanted), uniquingKeysWith: max)
         }
-        // The rare words may stand only in rows that do not pass. Beside them meaning finds what has the common ones.
+        // The rare terms may occur only in rows that are filtered out. With a query vector one match is enough, because
+        // vector search finds the rows that have the common terms.
         let enough = query.vector == nil ? Int(StoreReader.limit(query.limit)) : 1
         if byAll == nil, found.count < enough || !rareOnesSuffice {
             byAll = try ranks(phrases, view, filter, wanted: wanted)
         }
         var scores = WordScores(ranks: byAll ?? [:])
-        // With fewer than wanted they are all that have any of the words.
+        // If there are fewer than `wanted` matches, they are already all the rows that contain any term.
         if scores.ranks.count >= wanted || byAll == nil {
-            // Whatever they were found by, candidates are judged by all words; the best of both kinds first.
+            // Score candidates against all terms, however they were retrieved. Interleave both kinds, best first.
             let best = found.keys.sorted { (found[$0] ?? 0, $0) > (found[$1] ?? 0, $1) }
             let rows = (Array(near.enumerated()) + Array(best.enumerated())).sorted { $0.offset < $1.offset }
             let unranked = rows.map(\.element).filter { scores.ranks[$0] == nil }
@@ -169,8 +183,9 @@ extension StoreReader {
         return scores
     }
 
-    /// The rarest words, as many as few rows will have together; at least two.
-    /// - Parameter words: ascending by rows.
+    /// Chooses the rarest terms for an AND query: at least two, and enough that few rows are expected to contain them
+    /// all.
+    /// - Parameter words: sorted by ascending document frequency.
     private func wordsToMeet(_ words: [CountedTerm], _ view: RecallView, share: Double) -> [CountedTerm] {
         let total = Double(view.directory.count)
         var expectedRows = total * share
@@ -181,7 +196,8 @@ extension StoreReader {
         return Array(words.prefix(min(max(2, tooCommon.count + 1), Bounds.wordsToMeet)))
     }
 
-    /// Finds the best rows that pass and have the words, among the newest ones where there are very many.
+    /// Returns the best-scoring rows that match the terms and pass the filter. If there are very many, only the newest
+    /// are scored.
     private func ranks(
         _ words: [CountedTerm], joinedBy join: String = "OR", _ view: RecallView, _ filter: RowFilter, wanted: Int
     ) throws(StoreError) -> [Int64: Double] {
@@ -210,7 +226,8 @@ extension StoreReader {
         }
     }
 
-    /// Ranks these rows in order, as long as the bound allows. A row without any of the words gets no rank.
+    /// Scores the given rows in order by reading their text, until `Bounds.textBytes` is used up. Rows that contain no
+    /// term are omitted.
     private func textRanks(_ words: [CountedTerm], of rows: [Int64]) throws(StoreError) -> [Int64: Double] {
         let byIndex = try database.statement("SELECT word_rank(memories_fts) FROM memories_fts WHERE rowid = ?1")
         let texts = try database.statement("SELECT title, content, tags FROM memories WHERE row = ?1")
@@ -230,13 +247,13 @@ extension StoreReader {
         }
     }
 
-    /// The rank of a row of average length in which every word stands once.
+    /// Returns the BM25 score of an average-length row that contains every term once.
     private func everyWord(_ counted: [CountedTerm]) -> Double {
         counted.reduce(0) { $0 + $1.weight * ($1.forms.isEmpty ? Weights.unknownWord : 1) }
     }
 
-    /// The rarest word, and as many others as may be walked beside it.
-    /// - Parameter words: ascending by rows.
+    /// Returns the rarest term, and as many of the next rarest as fit within `rowsMax` postings in total.
+    /// - Parameter words: sorted by ascending document frequency.
     private func rareOnes(_ words: [CountedTerm], rowsMax: Int) -> [CountedTerm] {
         var total = 0
         let count = words.prefix { word in
@@ -252,21 +269,21 @@ extension StoreReader {
         for term in terms.terms { counted.append(try count(term, directory, within: reach)) }
         var known = Set(terms.terms.flatMap { $0.forms + [$0.word] })
         var left = RecallTerms.termsMax - counted.count
-        for (place, term) in terms.terms.enumerated() where counted[place].forms.isEmpty {
+        for (offset, term) in terms.terms.enumerated() where counted[offset].forms.isEmpty {
             let parts = RecallTerms.parts(of: term, countMax: left, &known, cutter)
             left -= parts.count
             for part in parts {
                 let part = try count(part, directory, within: reach)
                 guard !part.forms.isEmpty else { continue }
                 counted.append(part)
-                // They stand for it now.
-                counted[place].weight = 0
+                // The parts replace the compound, so it no longer carries any weight.
+                counted[offset].weight = 0
             }
         }
         return counted
     }
 
-    /// The one word that a form is to the index; nil when it is several, which have to be walked.
+    /// Returns the index token for a form, or nil if the form has several tokens and needs a phrase query.
     private func indexed(_ form: String) -> String? {
         if form.utf8.allSatisfy({ ($0 >= 0x61 && $0 <= 0x7A) || ($0 >= 0x30 && $0 <= 0x39) }) { return form }
         guard let words = cutter?.words(of: form), words.count == 1 else { return nil }
@@ -289,7 +306,7 @@ extension StoreReader {
         }
         var counted = CountedTerm(forms: present, rows: rows)
         if present.count > 1 {
-            // Not the sum: often one row has several forms.
+            // Count with a query instead of summing, because one row often contains several forms.
             counted.rows = try index.wordCounts.rows(of: counted.query, in: store) { () throws(StoreError) in
                 try rowCount(of: counted.query, in: directory)
             }
@@ -298,7 +315,8 @@ extension StoreReader {
         return counted
     }
 
-    /// Weights from the whole store would let a key read from its scores which words other namespaces hold.
+    /// Computes a term's weight from only the namespaces that the API key may read. Weights from the whole store would
+    /// let a restricted key infer from its scores which words other namespaces contain.
     private func count(
         _ term: RecallTerms.Term, _ directory: RowDirectory, within reach: RowFilter?
     ) throws(StoreError) -> CountedTerm {
@@ -319,31 +337,32 @@ extension StoreReader {
     }
 }
 
-/// A word of the question with those of its forms that stand anywhere, and in how many rows.
+/// A query term, with those of its forms that occur in the index and its document frequency.
 private struct CountedTerm {
     var forms: [String]
     var rows: Int
-    /// That of BM25: high for a rare word.
+    /// The term's IDF as in BM25, which is high for a rare term.
     var weight = 0.0
 
-    /// In FTS5's language.
+    /// An FTS5 query that matches any of the forms.
     var query: String { forms.map { "\"\($0)\"" }.joined(separator: " OR ") }
     var ranked: WordRank.Word { WordRank.Word(forms: forms, weight: weight) }
 }
 
-/// What the words say of the rows.
+/// The lexical scores of a query's candidates.
 struct WordScores {
-    /// Text rank of the best rows.
+    /// The BM25 scores of the best rows.
     var ranks: [Int64: Double] = [:]
-    /// That of an average row with every word of the question; unlike the best rank it does not depend on what is there.
+    /// The score of an average-length row that contains every term. Unlike the best score, it does not depend on which
+    /// rows matched.
     var everyWord = 0.0
 }
 
-/// The rows with the highest scores so far, the newer one of equals. They come in descending order.
+/// Collects the top-scoring rows, preferring the newer row on a tie. Rows must be added in descending row order.
 private struct BestRows {
     let countMax: Int
     private var rows: [(row: Int64, score: Double)] = []
-    /// No row with this score or a lower one is taken any more.
+    /// Rows with this score or lower can no longer enter the collection.
     private(set) var least = -Double.infinity
 
     init(countMax: Int) { self.countMax = countMax }

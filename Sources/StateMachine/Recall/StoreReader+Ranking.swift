@@ -1,27 +1,27 @@
-// What search and recall share: the conditions as SQL, the weights of v0.6.3, the way from candidates to an answer.
+// Code shared by search and recall: the SQL conditions, the v0.6.3 weights, and turning candidates into a result.
 //
-// The formulas are those of v0.6.3 (semantics §3.3, §3.6, §3.7), with `id` as the last key of every order. Nothing
-// here reads a clock: `now` is an argument.
+// The formulas are those of v0.6.3 (semantics §3.3, §3.6, §3.7), with `id` as the final sort key. Nothing here reads a
+// clock; the time is passed in as `now`.
 
-/// A row on its way into an answer.
+/// A row that is being considered for a recall result, with its score so far.
 struct RecallCandidate {
     var row: Int64
     var score: Double
     var parts = RecallHit.Parts()
-    /// The row before it in its namespace, if the query wants to know.
+    /// The preceding row in its namespace. Set only for `wantsSequence`.
     var previous: Int64?
 }
 
 extension StoreReader {
-    /// `RowStanding` bounds this and `recency` from above, and has to change with them.
+    /// `ScoreUpperBound` is an upper bound on this and `recency`, and must be updated whenever they change.
     static let weights = """
         memories.priority * 0.5 + min(memories.access_count, 50) * 0.1 + memories.confidence * 2.0
         """
     static let tierBonus = "CASE memories.tier WHEN 2 THEN 3.0 WHEN 1 THEN 1.0 ELSE 0.0 END"
-    /// Null for a row whose `updated_at` is no timestamp, or exactly ten days ahead of `now`.
+    /// NULL for a row whose `updated_at` is not a timestamp, or is exactly ten days after `now`.
     static let recency = "1.0 / (1.0 + (? - julianday(memories.updated_at)) * 0.1)"
 
-    /// Live rows with all words of the text, best first. A row without a score comes last.
+    /// Returns the live rows that contain all words of the text, best first. Rows whose score is NULL come last.
     public func search(_ query: SearchQuery, now: String) throws(StoreError) -> [Memory] {
         try memories(try rowNumbers(query, now: now))
     }
@@ -37,7 +37,8 @@ extension StoreReader {
             context: query.text, namespace: query.namespace.map(spelled), limit: query.limit,
             tags: query.tag.map { [$0] } ?? [], since: query.since, until: query.until,
             asAgent: position ?? query.asAgent.map(spelled))
-        (wanted.reach, wanted.namespaces) = (.exact, namespaces)
+        wanted.reach = .exact
+        wanted.namespaces = namespaces
         parts.requireVisible(from: Sight(position: wanted.asAgent, namespaces: namespaces))
         let match = fullTextQuery(query.text, join: .all)
         return try bestMatches(match, parts, wanted: wanted, by: .search, now: now).map(\.row)
@@ -71,7 +72,7 @@ extension StoreReader {
         return result
     }
 
-    /// Everything that a recall asks of a row.
+    /// Returns all SQL conditions that a row must meet for this recall.
     func conditions(of query: RecallQuery, now: String) -> QueryParts {
         var parts = QueryParts()
         parts.requireLive(now: now)
@@ -83,7 +84,7 @@ extension StoreReader {
             case .ancestors, .exact:
                 parts.require("memories.namespace = ?", .text(namespace))
             case .subtree:
-                // What is below a path sorts between it with a slash and it with the character after the slash.
+                // The descendants of a path sort between "path/" and "path0", because "0" follows "/" in ASCII.
                 parts.require(
                     "(memories.namespace = ? OR (memories.namespace >= ? AND memories.namespace < ?))",
                     .text(namespace), .text(namespace + "/"), .text(namespace + "0"))
@@ -99,7 +100,8 @@ extension StoreReader {
         return parts
     }
 
-    /// A view whose filter passes only what SQL passes. It costs a lookup for each row that the filter passed before.
+    /// Returns a view in which the filter passes only rows that SQL also passes. It costs one lookup per row that the
+    /// in-memory filter passes.
     func exactView(_ view: RecallView, for query: RecallQuery, now: String) throws(StoreError) -> RecallView {
         var parts = conditions(of: query, now: now)
         parts.require("memories.row = ?")
@@ -113,9 +115,9 @@ extension StoreReader {
         return exact
     }
 
-    /// The rows themselves, as far as they are there and pass: the indexes in memory may be a moment ahead or behind, and
-    /// let more pass than SQL does.
-    /// - Returns: with them, how many were refused.
+    /// Loads the candidates that exist in this snapshot and meet the SQL conditions. This is needed because the
+    /// in-memory indexes are approximate and may be slightly ahead of or behind the snapshot.
+    /// - Returns: the hits, and the number of candidates that were rejected.
     func verified(
         _ candidates: [RecallCandidate], _ query: RecallQuery, now: String
     ) throws(StoreError) -> (hits: [RecallHit], refused: Int) {
@@ -141,7 +143,7 @@ extension StoreReader {
             }
             statement.reset()
         }
-        for (place, row) in previous.enumerated() { hits[place].follows = row.flatMap { ids[$0] } }
+        for (offset, row) in previous.enumerated() { hits[offset].follows = row.flatMap { ids[$0] } }
         let sorted = hits.enumerated().sorted { left, right in
             if left.element.score != right.element.score { return left.element.score > right.element.score }
             return left.element.memory.id.utf8.lexicographicallyPrecedes(right.element.memory.id.utf8)
@@ -164,7 +166,7 @@ extension StoreReader {
         }.map(\.hit)
     }
 
-    /// Walks in rank order and stops at the first row that does not fit.
+    /// Takes hits in rank order until one exceeds the token budget, and rounds their scores.
     private static func withinBudget(_ hits: [RecallHit], budgetTokens: Int?) -> RecallResult {
         var result = RecallResult(hits: [], tokensUsed: 0)
         for var hit in hits {
@@ -177,7 +179,8 @@ extension StoreReader {
         return result
     }
 
-    /// SQLite's own conversion, so that both ends of an age are rounded alike.
+    /// Converts a timestamp with SQLite's `julianday`, so that both times in an age calculation are rounded the same
+    /// way.
     func julianDay(_ now: String) throws(StoreError) -> Double {
         let statement = try database.statement("SELECT julianday(?1)")
         defer { statement.reset() }

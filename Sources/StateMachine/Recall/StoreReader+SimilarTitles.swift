@@ -1,29 +1,30 @@
-/// The probe for rows that may contradict a new one: those that share words with its title.
+/// Finds rows that share words with a new memory's title and may therefore contradict it.
 ///
-/// The probe runs whenever a memory is stored, so its cost must never grow with the table.
+/// This lookup runs whenever a memory is stored, so its cost must not grow with the table.
 ///
-/// While at most `exactRowsMax` rows were ever stored, the answer is exactly that of v0.6.3: best BM25 first. Beyond,
-/// BM25 would have to score every row that has any word of the title. Then only the newest `recentMatchesMax` matches
-/// are looked at, those of the namespace are ranked by the number of title words they share with the title (newest
-/// first among equals), and older rows are not found. Where rows of other namespaces are among those matches, the
-/// namespace's own rows are read as well, so that a busy neighbour does not silence the hint. Rows of the open
-/// transaction are not in the text index yet, and come from `UncommittedTexts`.
+/// While at most `exactRowsMax` rows have ever been stored, the result equals that of v0.6.3: best BM25 score first. In
+/// a larger store BM25 would have to score every row that has any word of the title, so only the newest
+/// `recentMatchesMax` matches are considered. Those in the namespace are ranked by how many title words they share,
+/// newest first on a tie. If some of the matches are from other namespaces, the namespace's own rows are also read, so
+/// that a busy namespace cannot suppress another's hints. Rows of the open transaction are not in the full-text index
+/// yet, and come from `UncommittedTexts`.
 extension StoreReader {
     public static let exactRowsMax: Int64 = 1_000
     static let recentMatchesMax = 64
-    /// A narrow key passes over so many matches that it cannot read.
+    /// Maximum number of unreadable matches that are skipped for a key restricted to some namespaces.
     private static let passedMatchesMax = 2_000
-    /// So many titles are read on either side of the new one, in the order of titles.
+    /// The number of titles read on each side of the new title, in title order.
     private static let nearTitlesMax = 512
 
-    /// Ids of rows of the namespace whose text shares words with `title`; expired rows included.
+    /// Returns the ids of the namespace's rows whose text shares words with `title`, including expired rows.
     public func similarTitles(title: String, namespace: String, limit: Int = 5) throws(StoreError) -> [String] {
         guard reaches(namespace) else { return [] }
         var own = QueryParts()
         own.require("memories.namespace = ?", .text(spelled(namespace)))
         own.requireVisible(from: Sight(position: position))
         let match = fullTextQuery(title, join: .any, isLoose: true)
-        // The other two ways depend on what other namespaces hold, which a narrow key must not learn.
+        // The results of the other two strategies depend on other namespaces' content, which a restricted key must not
+        // learn about.
         guard namespaces == nil else {
             return try bestInReach(match, title: title, in: spelled(namespace), among: own, limit: limit)
         }
@@ -72,7 +73,7 @@ extension StoreReader {
         return try bestIDs(of: shared, title: title, wanted, in: namespace, limit: limit)
     }
 
-    /// Ranks the newest matches that the key can read. Others are passed over without being read.
+    /// Ranks the newest matches that the API key may read. Other matches are skipped without being read.
     private func bestInReach(
         _ match: String, title: String, in namespace: String, among own: QueryParts, limit: Int
     ) throws(StoreError) -> [String] {
@@ -126,7 +127,8 @@ extension StoreReader {
         return ids
     }
 
-    /// Titles come from their index alone. Texts are read only when too few titles share a word.
+    /// Adds matching rows from the namespace itself. Titles are read from the title index alone; content is read only
+    /// if too few titles share a word.
     private func addOwnRows(
         to shared: inout [Int64: Int], title: String, in namespace: String, among own: QueryParts, limit: Int
     ) throws(StoreError) {
@@ -144,7 +146,8 @@ extension StoreReader {
                 left -= 1
             }
         }
-        // Hidden rows count against the limits too, or a position could make this read the whole namespace.
+        // Hidden rows count toward the limits too. Otherwise a viewing namespace could cause a scan of the whole
+        // namespace.
         let rest = own.conditions.joined(separator: " AND ") + " FROM memories WHERE namespace = ?"
         for side in ["title >= ? ORDER BY title", "title < ? ORDER BY title DESC"] {
             try add(

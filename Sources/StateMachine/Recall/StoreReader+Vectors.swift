@@ -1,8 +1,8 @@
-/// Vectors by themselves: which texts want one, and what is nearest to one.
+/// Vector queries: the texts to embed for a row, and the nearest memory to a vector.
 ///
-/// These queries never compute a vector.
+/// These queries never compute an embedding.
 extension StoreReader {
-    /// What of each row is embedded, as far as the rows are there: `Passages.embeddedTexts`.
+    /// Returns the texts to embed (`Passages.embeddedTexts`) for each of `rows` that still exists.
     public func embeddedTexts(rows: [Int64]) throws(StoreError) -> [(id: String, texts: [String])] {
         var found: [(id: String, texts: [String])] = []
         for row in rows {
@@ -19,12 +19,13 @@ extension StoreReader {
         return (statement.text(0), Passages(title: statement.text(1), content: statement.text(2)))
     }
 
-    /// The numbers of all rows, from a narrow index.
+    /// Returns all row numbers, read from a covering index.
     public func allRows() throws(StoreError) -> [Int64] {
         try rows(database.statement("SELECT row FROM memories INDEXED BY memories_order"), [])
     }
 
-    /// The live memory whose first vector is nearest: a text is no duplicate of a memory that only contains it.
+    /// Finds the live memory whose first vector is nearest, for duplicate detection. Later passages are ignored,
+    /// because a text is not a duplicate of a memory that merely contains it.
     public func nearest(
         _ vector: [Float], late: LateVectors = LateVectors(), namespace: String?, now: String
     ) throws(StoreError) -> NearestResult {
@@ -51,9 +52,9 @@ extension StoreReader {
         return NearestResult()
     }
 
-    /// One view for the whole question, with the vectors that it brings.
-    /// - Parameter hasPassages: false compares the first vector of each memory alone.
-    /// - Returns: also the texts whose vectors it has to bring first, the most urgent last.
+    /// Returns the view to use for a whole query, including the vectors that the caller supplied in `late`.
+    /// - Parameter hasPassages: if false, only the first vector of each memory is compared.
+    /// - Returns: the view, and the texts that the caller must embed first, with the most urgent last.
     func view(
         _ late: LateVectors, for query: RecallQuery, hasPassages: Bool, now: String
     ) throws(StoreError) -> (view: RecallView, wantedTexts: [String]) {
@@ -63,49 +64,51 @@ extension StoreReader {
         var first = [String]()
         var later = [String]()
         var laterLeft = hasPassages && database.hasModelTables ? LateVectors.laterPassagesMax : 0
-        // Nobody waits for the vectors of rows that they could not be given.
+        // Skip rows that the filter excludes, so that the caller does not wait for vectors it cannot use.
         let filter = RowFilter(query, now: now, directory: view.directory)
         for row in view.awaiting.reversed() where view.directory.packed(row).map(filter.passes) ?? false {
-            // What the answer will show: a vector of what the row held before would speak for a text that is gone.
+            // Use the text in this snapshot, which the result will show. A vector of the row's earlier text would be
+            // wrong.
             guard let texts = try passages(row: row)?.1.embeddedTexts.prefix(1 + laterLeft) else { continue }
             laterLeft -= texts.count - 1
             first += texts.prefix(1).filter { late.vectors[$0] == nil }
             later += texts.dropFirst().filter { late.vectors[$0] == nil }
             let brought = texts.prefix { late.vectors[$0] != nil }.compactMap { late.vectors[$0] }
             guard !brought.isEmpty else { continue }
-            // Rounded as they will be stored, so that a score stays the same when the backlog has come by.
+            // Round to the stored precision, so that the score does not change once the backlog has embedded the row.
             view.late[row] = database.hasModelTables ? brought.map(VectorBytes.roundedToHalves) : brought
         }
         return (view, late.areFinal ? [] : (first + later).reversed())
     }
 }
 
-/// Vectors that a question brings for memories that the leader's backlog has not reached yet.
+/// Vectors that a query supplies for memories that the leader's embedding backlog has not reached yet.
 ///
-/// A store that lacks some answers with `wantedTexts` alone, and is to be asked again with theirs. Only while few are
-/// lacking: after an import memories are found by their words until the backlog comes by.
+/// If such vectors are needed, the store returns only `wantedTexts`, and the caller embeds those and repeats the query.
+/// This covers only a few rows: after an import, memories are found by full-text search until the backlog reaches them.
 public struct LateVectors: Hashable, Sendable {
-    /// The tag of the model that made these and the question's own vector; nil for the first that the store keeps.
+    /// The tag of the model that produced these vectors and the query vector; nil for the store's first model.
     public var model: String?
-    /// By text.
+    /// The vectors, keyed by the embedded text.
     public var vectors: [String: [Float]] = [:]
-    /// There will be no more: the answer is made with what there is.
+    /// If true, the store returns a result with the vectors it has instead of requesting more.
     public var areFinal = true
     public init() {}
 
-    /// A question brings so many vectors of later passages, for the newest of the long memories.
+    /// Maximum number of vectors that a query supplies for passages after the first. The newest long memories have
+    /// priority.
     static let laterPassagesMax = 32
 }
 
-/// The answer to `StoreReader.nearest`.
+/// The result of `StoreReader.nearest`.
 public struct NearestResult: Hashable, Sendable {
     public struct Found: Hashable, Sendable {
         public var memory: Memory
         public var cosine: Double
-        /// Vectors that passed and were compared.
+        /// The number of rows with a vector that passed the filter.
         public var compared: Int
     }
     public var found: Found?
-    /// See `LateVectors`.
+    /// Texts that the caller must embed before repeating the query. See `LateVectors`.
     public var wantedTexts: [String] = []
 }

@@ -1,7 +1,10 @@
-/// The words of one title, to be found in others: runs of letters and digits (ignoring case), and pairs of characters
-/// in scripts without blanks. Hashed, and without allocation per candidate, because this runs with every store.
+/// The hashed words of a title, for counting how many of them another text contains.
+///
+/// A word is a case-insensitive run of letters and digits, or a character bigram in scripts without spaces. Matching
+/// does not allocate, because it runs whenever a memory is stored.
 struct TitleWords {
-    /// Distinct, in order of appearance; a title has at most 512 characters, and 64 words say enough about it.
+    /// The distinct hashes in order of appearance. A title has at most 512 characters, and its first 64 words are
+    /// enough.
     private var hashes: [UInt64] = []
 
     init(_ title: String) {
@@ -28,12 +31,12 @@ struct TitleWords {
         return text.withUTF8 { sharedCount(with: UnsafeRawBufferPointer($0)) }
     }
 
-    /// The small letters of Latin, Greek and Cyrillic, by code point.
+    /// The lowercase mapping for Latin, Greek and Cyrillic, indexed by code point.
     private static let smallLetters: [UInt32] = (0..<0x530 as Range<UInt32>).map {
         Unicode.Scalar($0)?.properties.lowercaseMapping.unicodeScalars.first?.value ?? $0
     }
 
-    /// FNV-1a of each word.
+    /// Calls `body` with the FNV-1a hash of each word.
     private static func forEachWord(_ bytes: UnsafeRawBufferPointer, _ body: (UInt64) -> Void) {
         let start: UInt64 = 0xCBF2_9CE4_8422_2325
         var hash = start

@@ -1,30 +1,31 @@
-/// What a model cannot see in a turn of a conversation: who speaks, and which question it replies to.
+/// Heuristics for what a model cannot see in one turn of a conversation: who is speaking, and which question the turn
+/// replies to.
 ///
-/// To the reranker *Ana: I moved* and *Ben: You moved, Ana?* are equally about Ana, and the second is more like the
-/// question.
+/// To the reranker, *Ana: I moved* and *Ben: You moved, Ana?* are equally about Ana, and the second is more similar to
+/// the query.
 public enum Turns {
-    /// A speaker is named within so many bytes of the beginning.
+    /// The speaker's name must appear within this many bytes of the start.
     private static let headingBytes = 80
-    /// A turn asks something if a question ends within so many bytes of its end.
+    /// A turn counts as a question if it has a question mark within this many bytes of its end.
     private static let endingBytes = 160
-    /// What is stored later than this is no reply.
+    /// A memory stored more than this many seconds after a turn is not a reply to it.
     private static let replySecondsMax: Int64 = 3_600
 
-    /// For each memory, whether it is by somebody whom the question names.
+    /// Returns, for each memory, whether its speaker is named in the query.
     ///
-    /// Speakers are looked for at the beginning of the contents, and in the titles only if none is found there: the
-    /// title of a turn may name both sides of the conversation.
+    /// Speakers are taken from the start of the content. Titles are used only if no content matches, because the title
+    /// of a turn may name both participants.
     public static func areByNamed(_ memories: [Memory], in question: String) -> [Bool] {
-        let asked = words(of: question.prefix(1_000))
-        let lowered = Set(asked.map(folded))
-        // Chinese and Japanese set no blank behind a name.
+        let queryWords = words(of: question.prefix(1_000))
+        let lowered = Set(queryWords.map(folded))
+        // Chinese and Japanese have no space after a name, so match it as a substring.
         func isAsked(_ name: String) -> Bool {
             lowered.contains(name)
-                || (name.unicodeScalars.allSatisfy { $0.value >= 0x3000 } && asked.contains { $0.contains(name) })
+                || (name.unicodeScalars.allSatisfy { $0.value >= 0x3000 } && queryWords.contains { $0.contains(name) })
         }
         let byContent = memories.map { speaker(of: $0.content).map(isAsked) ?? false }
         if byContent.contains(true) { return byContent }
-        let names = Set(asked.indices.dropFirst().filter { isName(at: $0, of: asked) }.map { asked[$0] })
+        let names = Set(queryWords.indices.dropFirst().filter { isName(at: $0, of: queryWords) }.map { queryWords[$0] })
         return memories.map { !names.isDisjoint(with: words(of: $0.title.prefix { $0 != ":" })) }
     }
 
@@ -36,8 +37,8 @@ public enum Turns {
         return abs(replied.seconds - asked.seconds) <= replySecondsMax
     }
 
-    /// The same, for a memory that nothing else speaks for. A note that goes on after its question mostly answers it itself,
-    /// so such a one counts only between two speakers.
+    /// A stricter `isReply`, for a memory that has no other evidence of relevance. A note that continues after its
+    /// question usually answers it itself, so that case counts only if the two speakers differ.
     static func isLikelyReply(_ reply: Memory, to turn: Memory) -> Bool {
         guard isReply(reply, to: turn) else { return false }
         if endsWithQuestion(turn) { return true }
@@ -47,18 +48,19 @@ public enum Turns {
 
     static func asks(_ turn: Memory) -> Bool {
         let ending = plainMarks(turn.content.utf8.suffix(endingBytes))
-        // Not the question mark of an address.
+        // Require whitespace, `!` or a quote after the question mark, to exclude the one in a URL.
         return zip(ending, ending.dropFirst()).contains { $0 == UInt8(ascii: "?") && $1 <= UInt8(ascii: "\"") }
             || endsWithQuestion(turn)
     }
 
-    /// Quotes, brackets, markup and emoji may follow the mark.
+    /// Whether the turn ends with a question mark, ignoring trailing quotes, brackets, markup and emoji.
     private static func endsWithQuestion(_ turn: Memory) -> Bool {
         turn.content.unicodeScalars.reversed().prefix(endingBytes).prefix { !SearchText.isOfWord($0) }
             .contains { "?？؟".unicodeScalars.contains($0) }
     }
 
-    /// In lower case: *ana* of `Ana: …`, `[8 May] Ana Lee: …`, `Ana (10:30): …` and `8 May 2023, Ana: …`.
+    /// Returns the speaker's lowercased first name: *ana* for `Ana: …`, `[8 May] Ana Lee: …`, `Ana (10:30): …` and `8
+    /// May 2023, Ana: …`.
     private static func speaker(of content: String) -> String? {
         let start = plainMarks(content.utf8.prefix(headingBytes))
         var heading = [UInt8]()
@@ -77,23 +79,24 @@ public enum Turns {
         return nil
     }
 
-    /// With the colon and the question marks of other scripts as those of ASCII, each with the blank that it stands for.
+    /// Replaces the full-width colon and the full-width and Arabic question marks with their ASCII forms followed by a
+    /// space.
     private static func plainMarks(_ bytes: some Collection<UInt8>) -> [UInt8] {
         guard bytes.contains(where: { $0 >= 0x80 }) else { return Array(bytes) }
         return Array(bytes).replacing("：".utf8, with: ": ".utf8).replacing("？".utf8, with: "? ".utf8)
             .replacing("؟".utf8, with: "? ".utf8)
     }
 
-    /// In lower case, and with one *i* for the four of Turkish.
+    /// Lowercases a name and maps the four Turkish variants of *i* to one.
     private static func folded(_ name: Substring) -> String {
         let scalars = name.lowercased().unicodeScalars.filter { $0 != "\u{307}" }.map { $0 == "ı" ? "i" : $0 }
         return String(String.UnicodeScalarView(scalars))
     }
 
-    /// A word with a capital, unless it stands beside a number as a month does.
-    private static func isName(at place: Int, of words: [Substring]) -> Bool {
-        let around = words[(place - 1)...].prefix(3)
-        return words[place].count > 1 && words[place].first?.isUppercase == true
+    /// Whether the word is capitalized and not next to a number, which would suggest a month.
+    private static func isName(at position: Int, of words: [Substring]) -> Bool {
+        let around = words[(position - 1)...].prefix(3)
+        return words[position].count > 1 && words[position].first?.isUppercase == true
             && !around.contains { $0.first?.isNumber == true }
     }
 

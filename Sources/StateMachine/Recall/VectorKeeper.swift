@@ -2,26 +2,26 @@ import Glibc
 import Synchronization
 import VectorIndex
 
-/// The thread that works for the index of vectors behind the store's back: links new vectors into the graph, makes room
-/// where many were removed, and writes the file that the next start reads.
+/// The background thread that maintains the vector indexes. It links new vectors into the HNSW graph, rebuilds an index
+/// after many removals, and saves the index file for the next start.
 ///
-/// The thread must never hold up apply or a read. Only `stop` waits for it.
+/// The thread must never block apply or reads. Only `stop` waits for it.
 final class VectorKeeper: @unchecked Sendable {
-    // Sendable: `thread` is written by `start` and read by `stop`, which the owner calls in this order, once each;
-    // `saveNotBefore` and `compactNotBefore` belong to the thread; the rest locks itself or never changes.
+    // Sendable: `thread` is written by `start` and read by `stop`, which the owner calls once each, in that order. Only
+    // the job's thread uses `saveNotBefore` and `compactNotBefore`. The rest is synchronized internally or immutable.
 
     struct Options: Hashable, Sendable {
-        /// Vectors linked before the thread looks up again.
+        /// The number of vectors linked per step, before the thread checks for other work.
         var linkBatch = 64
-        /// A file is written when so many vectors changed since the last one, or this part of all if that is more: so
-        /// that growing writes each vector a few times, not every time.
+        /// The index is saved once `saveChangesMin` vectors have changed, or the fraction `saveChangesShare` of all
+        /// vectors if that is more. A growing index thus rewrites each vector only a few times.
         var saveChangesMin = 4_096
         var saveChangesShare = 0.1
-        /// At the end it is written for less: linking a vector again takes half a millisecond.
+        /// The lower threshold for saving at shutdown. Relinking a vector at the next start takes half a millisecond.
         var saveAtEndMin = 256
-        /// Between attempts after one that failed.
+        /// The delay before a failed save or rebuild is retried.
         var retrySeconds = 60
-        /// Left free on the disk beside the file: the log and the database go before it.
+        /// The disk space that must remain free after saving, because the log and the database take priority.
         var freeBytesMin = 512 << 20
     }
 
@@ -32,7 +32,7 @@ final class VectorKeeper: @unchecked Sendable {
     private let current: Mutex<RecallIndex?>
     private let trouble = Mutex<String?>(nil)
     private var thread: pthread_t?
-    /// Only the keeper's thread uses this.
+    /// Accessed only by the job's thread.
     private var saveNotBefore = ContinuousClock.now
     private var compactNotBefore = ContinuousClock.now
 
@@ -44,13 +44,13 @@ final class VectorKeeper: @unchecked Sendable {
         current = Mutex(nil)
     }
 
-    /// For which index it works from now on.
+    /// Sets the recall index that the job maintains from now on.
     func serve(_ index: RecallIndex) {
         current.withLock { $0 = index }
         signal.notify()
     }
 
-    /// What went wrong last; told once.
+    /// Returns and clears the most recent warning.
     func takeTrouble() -> String? {
         trouble.withLock { trouble in
             defer { trouble = nil }
@@ -64,12 +64,12 @@ final class VectorKeeper: @unchecked Sendable {
         let code = pthread_create(&created, nil, { VectorKeeper.main($0) }, argument)
         guard code == 0 else {
             Unmanaged<VectorKeeper>.fromOpaque(argument).release()
-            throw PosixStoreFiles.failure("start the thread that links vectors", code)
+            throw PosixStoreFiles.failure("start the vector indexing thread", code)
         }
         thread = created
     }
 
-    /// Waits for the thread, which first writes what is worth it.
+    /// Stops and joins the thread, which first saves any index that has enough unsaved changes.
     func stop() {
         signal.end()
         if let thread { pthread_join(thread, nil) }
@@ -78,12 +78,13 @@ final class VectorKeeper: @unchecked Sendable {
 
     private static func main(_ argument: UnsafeMutableRawPointer?) -> UnsafeMutableRawPointer? {
         guard let argument else { return nil }
-        let keeper = Unmanaged<VectorKeeper>.fromOpaque(argument).takeRetainedValue()
-        // This lowers the priority of this thread alone: requests come first where cores are few.
+        let job = Unmanaged<VectorKeeper>.fromOpaque(argument).takeRetainedValue()
+        // On Linux this lowers the priority of the calling thread only, so that requests take precedence when cores are
+        // scarce.
         if setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10) != 0 {
-            keeper.note("the thread that links vectors could not be made less urgent")
+            job.note("cannot lower the priority of the vector indexing thread")
         }
-        keeper.run()
+        job.run()
         return nil
     }
 
@@ -100,7 +101,8 @@ final class VectorKeeper: @unchecked Sendable {
         progress.end()
     }
 
-    /// - Returns: whether there may be more to do at once.
+    /// Runs one step for each index.
+    /// - Returns: whether more work may be ready immediately.
     private func work() -> Bool {
         guard let recall = current.withLock({ $0 }) else { return false }
         return recall.vectorIndexes.map { work(recall, $0) }.contains(true)
@@ -109,9 +111,9 @@ final class VectorKeeper: @unchecked Sendable {
     private func work(_ recall: RecallIndex, _ index: VectorIndex) -> Bool {
         var linkedCount = 0
         do throws(VectorIndexError) {
-            // Not put off for want of a quiet moment: there may never be one.
+            // The rebuild does not wait for an idle period, because there may never be one.
             if index.needsRebuild, ContinuousClock.now >= compactNotBefore {
-                // Should it fail, what is linked meanwhile serves as well.
+                // If the rebuild fails, keep linking into the current index until the retry is due.
                 compactNotBefore = .now + .seconds(options.retrySeconds)
                 let isDone = try compact(recall, index)
                 compactNotBefore = .now
@@ -119,7 +121,7 @@ final class VectorKeeper: @unchecked Sendable {
             }
             linkedCount = try index.linkNext(options.linkBatch)
         } catch {
-            // Vectors that are not linked are found all the same.
+            // Searches still find unlinked vectors, by scanning them.
             note(error.description)
             return false
         }
@@ -137,44 +139,46 @@ final class VectorKeeper: @unchecked Sendable {
         var slots = SlotTable()
         for (slot, key) in rebuild.index.keysBySlot() { slots.set(PassageKey(key), slot) }
         try recall.state.withLock { (state) throws(VectorIndexError) in
-            // A snapshot came, or the node no longer uses the model.
-            guard let place = state.place(holding: index) else { return }
+            // A snapshot was installed, or the node no longer uses this model.
+            guard let position = state.place(holding: index) else { return }
             let finished = try rebuild.finish()
             for key in finished.removed { slots.set(PassageKey(key), nil) }
             for (slot, key) in finished.index.keysBySlot(from: finished.firstNewSlot) {
                 slots.set(PassageKey(key), slot)
             }
-            state.models[place].vectors.move(to: finished.index, slots: slots)
-            state.models[place].unsavedCount += finished.index.slotCount
+            state.models[position].vectors.move(to: finished.index, slots: slots)
+            state.models[position].unsavedCount += finished.index.slotCount
         }
         return true
     }
 
     private func save(_ recall: RecallIndex, _ index: VectorIndex, if isWorthIt: (ModelVectors) -> Bool) {
         let path = recall.state.withLock { state -> String? in
-            guard let place = state.place(holding: index), state.models[place].loadedRow == nil else { return nil }
-            return isWorthIt(state.models[place]) ? state.models[place].path : nil
+            guard let position = state.place(holding: index), state.models[position].loadedRow == nil else {
+                return nil
+            }
+            return isWorthIt(state.models[position]) ? state.models[position].path : nil
         }
         guard let path, ContinuousClock.now >= saveNotBefore, hasRoom(for: index, path) else { return }
         let taken = recall.state.withLock { state -> (capture: VectorIndexCapture, changes: Int)? in
-            guard let place = state.place(holding: index) else { return nil }
-            let changes = exchange(&state.models[place].unsavedCount, with: 0)
+            guard let position = state.place(holding: index) else { return nil }
+            let changes = exchange(&state.models[position].unsavedCount, with: 0)
             return (index.capture(coveredIndex: min(state.durableIndex, state.appliedIndex)), changes)
         }
         guard let taken else { return }
         do throws(VectorIndexError) {
             try taken.capture.write(to: path)
         } catch {
-            // The next start takes longer, that is all; a vector that comes a while later brings the next attempt.
+            // A failed save only slows down the next start. The first new vector after the delay triggers a retry.
             note(error.description)
             saveNotBefore = .now + .seconds(options.retrySeconds)
             recall.state.withLock { state in
-                if let place = state.place(holding: index) { state.models[place].unsavedCount += taken.changes }
+                if let position = state.place(holding: index) { state.models[position].unsavedCount += taken.changes }
             }
         }
     }
 
-    /// The file is there twice while it is written.
+    /// Whether there is enough disk space to save the index. The old and new files coexist during the write.
     private func hasRoom(for index: VectorIndex, _ path: String) -> Bool {
         var status = statvfs()
         guard statvfs(StoreDirectory.parent(of: path), &status) == 0 else { return true }
@@ -182,8 +186,10 @@ final class VectorKeeper: @unchecked Sendable {
         let wantedBytes = Double(index.memory.total) + Double(options.freeBytesMin)
         guard freeBytes < wantedBytes else { return true }
         note(
-            "the vectors are not kept in \(path): that takes \(Int(wantedBytes)) free bytes, of which "
-                + "\(options.freeBytesMin >> 20) MiB stay free"
+            """
+            cannot save the vector index to \(path): it needs \(Int(wantedBytes)) bytes of free disk space, including \
+            a reserve of \(options.freeBytesMin >> 20) MiB
+            """
         )
         saveNotBefore = .now + .seconds(options.retrySeconds)
         return false

@@ -1,32 +1,33 @@
 import Synchronization
 
-/// How many rows hold the most common words, remembered: counting such a word anew reads its whole list in the text
-/// index, which for a word of every other row takes longer than the rest of a recall.
+/// Caches the document frequencies of common terms. Counting a term reads its whole posting list, which for a term in
+/// half of all rows takes longer than the rest of a recall.
 ///
-/// Counts are kept until they are too old, and their number must not grow with the vocabulary. The count of a rare word
-/// is not kept, because a few new rows change it by much.
+/// Entries are reused until the store has changed too much, and the cache size is bounded. Rare terms are not cached,
+/// because a few new rows change their frequency significantly.
 final class WordCounts: Sendable {
     private struct Known {
         var rows: Int
-        /// When it was counted.
+        /// The size of the store when the term was counted.
         var store: StoreSize
     }
     struct StoreSize {
         var rows: Int
-        /// With those that are gone: a store in which as many expire as are written changes all the same.
+        /// Includes deleted rows, to detect change in a store whose rows expire as fast as they are written.
         var rowsEver: Int
     }
-    /// Counted anew below it: that is as quick as looking it up.
+    /// Terms in fewer rows are not cached, because counting them is as fast as a cache lookup.
     private static let rowsMin = 1_000
-    /// Good until rows were added, or taken away, that are this part of the store.
+    /// An entry is valid until this fraction of the store's rows has been added or removed.
     private static let changeShare = 0.05
     private static let wordsMax = 20_000
 
     private let known = Mutex<[String: Known]>([:])
 
+    /// Returns the number of rows that contain `word`, from the cache if possible.
     /// - Parameters:
-    ///   - store: as it is now.
-    ///   - count: counts them.
+    ///   - store: the current size of the store.
+    ///   - count: computes the number on a cache miss.
     func rows(of word: String, in store: StoreSize, _ count: () throws(StoreError) -> Int) throws(StoreError) -> Int {
         if let remembered = known.withLock({ $0[word] }) {
             let before = remembered.store

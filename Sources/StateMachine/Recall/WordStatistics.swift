@@ -1,9 +1,9 @@
-/// In how many rows a word stands.
+/// Document frequencies: the number of rows that contain a term.
 ///
-/// The counts are FTS5's own statistics, read through a table of the connection. A lookup costs as much as walking the
-/// word's rows, so ask only about words that somebody searches for.
+/// The counts are FTS5's own statistics, read through a temporary `fts5vocab` table. A lookup scans the term's posting
+/// list, so use it only for terms in a query.
 extension StoreReader {
-    /// - Returns: rows with this word, expired ones included.
+    /// Returns the number of rows that contain this token, including expired rows.
     func rowCount(ofWord word: String) throws(StoreError) -> Int {
         let statement = try database.statement("SELECT doc FROM temp.recall_words WHERE term = ?1")
         defer { statement.reset() }
@@ -11,11 +11,11 @@ extension StoreReader {
         return try statement.step() ? Int(statement.int64(0)) : 0
     }
 
+    /// Counts or estimates the rows that match a query, including expired rows.
     /// - Parameters:
-    ///   - query: in FTS5's language.
-    ///   - directory: of all rows.
-    ///   - countedMax: of more only the newest are counted, and they are taken to be as dense among the older rows.
-    /// - Returns: rows that match, expired ones included.
+    ///   - query: an FTS5 query.
+    ///   - directory: the directory of all rows.
+    ///   - countedMax: only this many of the newest matches are counted. The total is extrapolated from their density.
     func rowCount(
         of query: String, in directory: RowDirectory, countedMax: Int = Bounds.walk
     ) throws(StoreError) -> Int {
@@ -37,7 +37,7 @@ extension StoreReader {
 }
 
 extension Database {
-    /// What recall asks of a reading connection.
+    /// Creates the temporary vocabulary table that recall needs on a read connection.
     func prepareForRecall() throws(StoreError) {
         try execute("CREATE VIRTUAL TABLE IF NOT EXISTS temp.recall_words USING fts5vocab(main, memories_fts, row)")
     }

@@ -2,10 +2,11 @@ import CSQLite
 import Glibc
 import Synchronization
 
-/// Moves the write-ahead file into the database on a thread of its own, so that applies go on meanwhile and the apply
-/// lane has only the rest to move.
+/// Runs a WAL checkpoint on a background thread, so that apply continues in the meantime and the apply queue only has
+/// to checkpoint the frames written since.
 ///
-/// One thread runs at a time, with its own connection. The deinit waits for it, so that it cannot outlive its owner.
+/// At most one thread runs at a time, with its own connection. The deinit joins the thread, so it cannot outlive this
+/// object.
 final class BackgroundCheckpoint {
     private final class Work: Sendable {
         let generation: Generation
@@ -18,11 +19,11 @@ final class BackgroundCheckpoint {
                 let database = try Database(
                     path: generation.databasePath, files: generation.directory.files, mode: .readWrite,
                     cacheBytes: 1 << 20, keeping: generation)
-                // The first read is what makes a connection open the write-ahead file.
+                // A connection opens the WAL on its first read.
                 _ = try Meta.read(database)
                 outcome = .success(try Self.checkpoint(database))
             } catch {
-                // The apply lane finds the disk full by itself, and nothing was lost.
+                // A full disk is not reported here: no data was lost, and the apply queue will detect it on its own.
                 outcome = error.isWantOfRoom ? .success(()) : .failure(error)
             }
             result.withLock { $0 = outcome }
@@ -30,7 +31,7 @@ final class BackgroundCheckpoint {
 
         private static func checkpoint(_ database: Database) throws(StoreError) {
             let code = sqlite3_wal_checkpoint_v2(database.handle, "main", SQLITE_CHECKPOINT_PASSIVE, nil, nil)
-            // Busy: somebody else is at it.
+            // SQLITE_BUSY means that another connection is already running a checkpoint.
             guard code == SQLITE_OK || code & 0xFF == SQLITE_BUSY else {
                 throw Database.error(database.handle, doing: "checkpoint \(database.path) in the background")
             }
@@ -39,7 +40,7 @@ final class BackgroundCheckpoint {
 
     private struct Running {
         var work: Work
-        /// nil: the work was done at once, by the thread that asked for it.
+        /// nil if the checkpoint ran synchronously on the calling thread.
         var thread: pthread_t?
     }
 
@@ -47,11 +48,11 @@ final class BackgroundCheckpoint {
 
     var isRunning: Bool { running != nil }
 
-    /// Whether the thread has done its work, so that `wait` returns at once.
+    /// Whether the checkpoint has finished, so that `wait` does not block.
     var isFinished: Bool { running?.work.result.withLock { $0 != nil } ?? false }
 
     func start(_ generation: Generation) throws(StoreError) {
-        precondition(running == nil, "one background checkpoint at a time")
+        precondition(running == nil, "a background checkpoint is already running")
         let work = Work(generation: generation)
         guard !generation.directory.files.isSingleThreaded else {
             work.run()
@@ -75,8 +76,8 @@ final class BackgroundCheckpoint {
         return nil
     }
 
-    /// Waits for the thread, if there is one.
-    /// - Throws: what went wrong there.
+    /// Waits for the checkpoint thread, if one was started.
+    /// - Throws: the error with which the background checkpoint failed.
     func wait() throws(StoreError) {
         guard let running else { return }
         self.running = nil
@@ -85,7 +86,8 @@ final class BackgroundCheckpoint {
     }
 
     deinit {
-        // Nobody is left to hear of a failure: the next open reads what the files hold.
+        // A checkpoint failure is ignored here because there is no caller to report it to. The next open recovers from
+        // the files.
         if let thread = running?.thread { pthread_join(thread, nil) }
     }
 }

@@ -1,28 +1,32 @@
-/// One line of text in a small file, with a checksum: the files by which a store decides which data is its own.
+/// Encodes one line of text with a checksum, for the small files that identify a store's current data.
 ///
-/// A flipped bit in a number gives another number, and `CURRENT` or `installed` with another number would be believed.
-/// So a text is returned only if its checksum holds. The form is `TEXT CHECKSUM\n`, where the checksum is the first
-/// half of the text's SHA-256 in hexadecimal.
+/// Without a checksum, a flipped bit in `CURRENT` or `installed` would yield a different but valid number. The format
+/// is `TEXT CHECKSUM\n`, where the checksum is the first half of the text's SHA-256 in hexadecimal.
 enum CheckedLine {
     private static let checksumCharacters = 32
 
     static func encode(_ text: String) -> [UInt8] { Array("\(text) \(checksum(text))\n".utf8) }
 
+    /// Returns the text of an encoded line, or throws if its checksum does not match.
     /// - Parameters:
-    ///   - path: for the message.
-    ///   - what: what the text should be: "a generation number".
+    ///   - path: the file's path, for error messages.
+    ///   - expected: describes the expected content for error messages, such as "a generation number".
     static func decode(_ bytes: [UInt8], path: String, what: String) throws(StoreError) -> String {
         let line = String(decoding: bytes, as: UTF8.self)
-        // Compared byte by byte with what would have been written: no other form of the same text passes.
+        // The line is re-encoded and compared byte by byte, so only the canonical encoding is accepted.
         guard let space = line.utf8.lastIndex(of: UInt8(ascii: " ")) else {
-            throw StoreError(doing: "read \(path)", message: "does not hold \(what)")
+            throw StoreError(doing: "read \(path)", message: "does not contain \(what)")
         }
         let text = String(line[..<space])
         guard encode(text) == bytes else {
             throw StoreError(
                 doing: "read \(path)",
-                message: "does not hold \(what) with its checksum: it is damaged. Nothing was changed; restore the "
-                    + "directory, or set it aside and let the node join anew under another id")
+                message:
+                    """
+                    the file is corrupt: it does not contain \(what) with a valid checksum. Nothing was changed; \
+                    restore the directory, or move it aside and rejoin the cluster under a new node id
+                    """
+            )
         }
         return text
     }

@@ -13,23 +13,24 @@ final class Database {
     let handle: OpaquePointer
     let path: String
     let files: any StoreFiles
-    /// Whatever must outlive the open connection; released after the deinit has closed it.
+    /// An object that must outlive the connection. It is released after the deinit has closed the connection.
     private let owner: AnyObject?
-    /// What `row_passes` asks.
+    /// The predicate behind the SQL function `row_passes`.
     let rowTest = RowTest()
-    /// What `word_rank` weighs.
+    /// The state of the FTS5 ranking function `word_rank`.
     let wordRank = WordRank()
-    /// The rows among which `own_rank` weighs.
+    /// The state of the FTS5 functions `own_rank` and `may_lead`.
     let ownRank = OwnRank()
-    /// How the text index cuts its texts.
+    /// The tokenizer of the full-text index on this connection.
     let cutter = WordCutter()
     private var statements: [String: Statement] = [:]
-    /// Whoever reads `meta` on this connection says here which schema it sees. Statements are prepared for one schema.
+    /// The schema version that this connection sees, set by callers after reading `meta`. Changing it clears the
+    /// statement cache, because statements are prepared for one schema.
     var schemaVersion = Schema.version {
         didSet { if schemaVersion != oldValue { statements.removeAll() } }
     }
 
-    /// Distinct texts prepared per connection; queries are composed from few parts, so this is never met in practice.
+    /// Maximum size of the statement cache. Queries are built from a few fixed parts, so it is not reached in practice.
     private static let statementsMax = 256
     static let busyMilliseconds: Int32 = 5_000
 
@@ -75,36 +76,40 @@ final class Database {
         }
         try execute("PRAGMA cache_size = -\(max(cacheBytes, 1 << 20) / 1024)")
         try execute("PRAGMA temp_store = MEMORY")
-        // Memories may be hostile text, the schema never is: still, take no chances with functions in it.
+        // Memories may contain hostile text, but the schema does not. This setting is defense in depth against
+        // functions called from the schema.
         try execute("PRAGMA trusted_schema = OFF")
         guard mode == .readWrite else { return }
-        // The Raft log is the durable truth: commits wait for no disk, `checkpoint` does. NORMAL keeps the write-ahead
-        // file consistent through power loss. Erasing freed pages (on by default in Debian) doubles the writing.
+        // The Raft log provides durability, so commits do not sync; only `checkpoint` does. NORMAL keeps the WAL
+        // consistent across a power loss. secure_delete (on by default in Debian) would double the bytes written.
         try execute("PRAGMA synchronous = NORMAL")
         try execute("PRAGMA wal_autocheckpoint = 0")
         try execute("PRAGMA secure_delete = OFF")
     }
 
-    /// Off unless set: a connection is also closed because a sync failed, and the kernel may have dropped what that sync
-    /// was to save. A second sync would succeed, the copying would trust a write-ahead file that is not on the disk, and
-    /// a power cut in the middle would leave neither. What stays in the file is read by the next open.
+    /// Enables or disables the checkpoint that SQLite runs when a connection closes. It is off by default.
+    ///
+    /// A connection may be closed because a sync failed, and the kernel may have dropped the unsynced pages. A second
+    /// sync would then succeed, the checkpoint would rely on a WAL that is not on disk, and a power loss during the
+    /// checkpoint would corrupt both files. Frames left in the WAL are recovered by the next open.
     func setCheckpointsOnClose(_ isOn: Bool) throws(StoreError) {
         guard mneme_sqlite_set_checkpoint_on_close(handle, isOn ? 1 : 0) == SQLITE_OK else {
             throw Database.error(handle, doing: "configure \(path)")
         }
     }
 
-    /// How many reads have failed their checksum on this thread.
+    /// The number of page reads that have failed checksum verification on this thread.
     static var changedPageCount: Int64 { mneme_page_sums_changed_page().count }
 
-    /// Names the last page that failed its checksum on this thread.
+    /// An error message that identifies the last page to fail checksum verification on this thread.
     static var changedPageText: String {
         let page = mneme_page_sums_changed_page()
         let unit = page.is_in_write_ahead_file != 0 ? "frame" : "page"
-        return "the disk has changed a page since it was written: \(unit) \(page.number) at byte \(page.offset)"
+        return "page checksum mismatch: \(unit) \(page.number) at byte \(page.offset)"
     }
 
-    /// - Parameter file: the connection whose file is at fault, if that is another one.
+    /// Builds a `StoreError` from the connection's last SQLite error.
+    /// - Parameter file: the connection whose file caused the error, if it is not `handle`.
     static func error(_ handle: OpaquePointer, doing: String, file: OpaquePointer? = nil) -> StoreError {
         let code = sqlite3_extended_errcode(handle)
         var message = sqlite3_errmsg(handle).map { String(cString: $0) } ?? "unknown error"
@@ -113,23 +118,23 @@ final class Database {
             message = changedPageText
             if mneme_page_sums_changed_page().is_in_write_ahead_file != 0 { suffix = "-wal" }
         }
-        // These are about the file, and whoever reads them needs to know which.
+        // For file-level errors, the message includes the file's path and the free disk space.
         if [SQLITE_FULL, SQLITE_IOERR, SQLITE_CANTOPEN, SQLITE_CORRUPT, SQLITE_NOTADB].contains(code & 0xff),
             let path = sqlite3_db_filename(file ?? handle, "main").map({ String(cString: $0) })
         {
-            message += " in \(path)\(suffix), where \(PosixStoreFiles.freeBytesText(path)) are free"
+            message += " in \(path)\(suffix) (free disk space: \(PosixStoreFiles.freeBytesText(path)))"
             if code & 0xff == SQLITE_IOERR { message += PosixStoreFiles.sizeLimitText }
         }
         return StoreError(doing: doing, message: message, sqliteCode: code)
     }
 
-    /// Runs SQL without parameters or rows of interest.
+    /// Runs SQL that has no parameters, and discards any result rows.
     func execute(_ sql: String) throws(StoreError) {
         let code = sqlite3_exec(handle, sql, nil, nil, nil)
         guard code == SQLITE_OK else { throw Database.error(handle, doing: "run \(Statement.short(sql))") }
     }
 
-    /// The prepared statement for this text, made once per connection. The caller resets it when done.
+    /// Returns the prepared statement for `sql`, cached per connection. The caller must reset it after use.
     func statement(_ sql: String) throws(StoreError) -> Statement {
         if let known = statements[sql] { return known }
         if statements.count >= Database.statementsMax { statements.removeAll() }
@@ -138,12 +143,12 @@ final class Database {
         return made
     }
 
-    /// The first column of the first row.
+    /// Runs `sql` and returns the first column of the first row.
     func integer(_ sql: String) throws(StoreError) -> Int64 {
         let statement = try statement(sql)
         defer { statement.reset() }
         guard try statement.step() else {
-            throw StoreError(doing: "run \(Statement.short(sql))", message: "gave no row")
+            throw StoreError(doing: "run \(Statement.short(sql))", message: "the query returned no rows")
         }
         return statement.int64(0)
     }
@@ -152,12 +157,12 @@ final class Database {
         let statement = try statement(sql)
         defer { statement.reset() }
         guard try statement.step() else {
-            throw StoreError(doing: "run \(Statement.short(sql))", message: "gave no row")
+            throw StoreError(doing: "run \(Statement.short(sql))", message: "the query returned no rows")
         }
         return statement.text(0)
     }
 
-    /// Pages this connection has written since the last call.
+    /// Returns the number of pages that this connection has written since the previous call.
     func takePagesWritten() -> Int64 {
         var current: Int32 = 0
         var highest: Int32 = 0

@@ -1,9 +1,9 @@
 import Synchronization
 
-/// What the database file still has to grow by to take in its write-ahead file.
+/// Tracks how much the database file will grow when its WAL is checkpointed.
 ///
-/// That room is not free for anything else. Only a checkpoint empties the write-ahead file, so a disk on which the
-/// checkpoint no longer fits would stay full for good.
+/// That disk space must be treated as reserved. Only a checkpoint empties the WAL, so a disk without enough space for
+/// the checkpoint would stay full permanently.
 final class DatabaseGrowth: Sendable {
     private let files: any StoreFiles
     private let target = Mutex<(path: String, bytes: UInt64)?>(nil)
@@ -12,10 +12,11 @@ final class DatabaseGrowth: Sendable {
 
     func expect(bytes: UInt64, at path: String) { target.withLock { $0 = (path, bytes) } }
 
-    /// Any thread. The file is measured each time, because a checkpoint may be at work in the background.
+    /// The bytes by which the file has yet to grow. Thread-safe. The file size is read on every call, because a
+    /// background checkpoint may be running.
     var pendingBytes: UInt64 {
         guard let (path, bytes) = target.withLock({ $0 }) else { return 0 }
-        // A file that a snapshot has just replaced grows no more.
+        // If the size cannot be read, a snapshot has just replaced the file, and it will not grow any more.
         do { return bytes - min(bytes, try files.size(path)) } catch { return 0 }
     }
 }

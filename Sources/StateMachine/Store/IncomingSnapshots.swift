@@ -1,10 +1,10 @@
-// Snapshots that arrive piece by piece: what is stored of one outlives the transfer and the process, so that the next
-// transfer of the same bytes goes on behind it.
+// Resumable receipt of snapshots. The chunks received so far survive a broken transfer and a restart, so the next
+// transfer of the same snapshot resumes after them.
 //
-// Beside the file `incoming-N` stands `incoming-N.state`: which snapshot it is, and up to where it is durable. There
-// is at most one such pair at a time. A byte counts as stored only once a power cut cannot take it.
+// The data is in `incoming-N`. The file `incoming-N.state` identifies the snapshot and records how many bytes are
+// durable. At most one such pair exists at a time. A byte counts as stored only after it has been synced.
 
-/// A snapshot by its content.
+/// Identifies a snapshot by its log position, size and hash.
 public struct SnapshotContent: Hashable, Sendable {
     public var index: UInt64
     public var term: UInt64
@@ -19,11 +19,11 @@ public struct SnapshotContent: Hashable, Sendable {
     }
 }
 
-/// What is known of an incoming snapshot.
+/// The identity and progress of an incoming snapshot, as recorded in its state file.
 struct IncomingState: Hashable, Sendable {
     var identifier: UInt64
     var content: SnapshotContent
-    /// Durable from the start of the file.
+    /// The length of the durable prefix of the file.
     var syncedBytes: UInt64
 
     private static let digits = Array("0123456789abcdef".utf8)
@@ -40,7 +40,7 @@ struct IncomingState: Hashable, Sendable {
         self.syncedBytes = syncedBytes
     }
 
-    /// nil for anything that `text` does not give.
+    /// Parses the format of `text`. Returns nil for malformed input.
     init?(identifier: UInt64, text: String) {
         let fields = text.split(separator: " ", omittingEmptySubsequences: false)
         guard fields.count == 5, let index = UInt64(fields[0]), let term = UInt64(fields[1]),
@@ -63,7 +63,7 @@ struct IncomingState: Hashable, Sendable {
 extension StoreDirectory {
     func incomingStatePath(_ identifier: UInt64) -> String { incomingPath(identifier) + incomingStateSuffix }
 
-    /// What is stored of incoming snapshots and can be gone on with.
+    /// Returns the partially received snapshots that can be resumed.
     private func usableIncoming() throws(StoreError) -> [IncomingState] {
         var found: [IncomingState] = []
         for name in try files.names(in: path) {
@@ -83,7 +83,7 @@ extension StoreDirectory {
             let text = try CheckedLine.decode(try files.read(path, bytesMax: 512), path: path, what: "a snapshot")
             return IncomingState(identifier: identifier, text: text)
         } catch {
-            // Damaged or unreadable: it costs sending the snapshot again, nothing else.
+            // A corrupt or unreadable state file only means that the snapshot is transferred again.
             return nil
         }
     }
@@ -93,7 +93,7 @@ extension StoreDirectory {
             incomingStatePath(state.identifier), with: CheckedLine.encode(state.text), directory: path)
     }
 
-    /// Finds what is stored of `content`, calls it `identifier`, and removes everything else that came in.
+    /// Looks for a partial download of `content`, renames it to `identifier`, and removes all other incoming files.
     func beginIncoming(_ identifier: UInt64, content: SnapshotContent) throws(StoreError) -> IncomingState {
         let found = try usableIncoming().first { $0.content == content }
         try removeIncoming(keeping: found?.identifier)
@@ -101,7 +101,8 @@ extension StoreDirectory {
             return IncomingState(identifier: identifier, content: content, syncedBytes: 0)
         }
         guard state.identifier != identifier else { return state }
-        // The data first: cut short here, the two no longer belong together, and both go at the next look.
+        // Rename the data file first. After a crash at this point the data and state files no longer match, and the
+        // next scan removes both.
         let old = state.identifier
         try files.move(incomingPath(old), to: incomingPath(identifier))
         state.identifier = identifier
@@ -110,7 +111,7 @@ extension StoreDirectory {
         return state
     }
 
-    /// At a start: keeps the newest snapshot that is still ahead of what is applied.
+    /// Removes incoming snapshots at startup, except for the newest one that is ahead of the applied index.
     func removeStaleIncoming(appliedIndex: UInt64) throws(StoreError) {
         let newest = try usableIncoming().filter { $0.content.index > appliedIndex }
             .max { $0.content.index < $1.content.index }
@@ -126,38 +127,38 @@ extension StoreDirectory {
 }
 
 extension MemoryStore {
-    /// Begins or goes on with an incoming snapshot. Background lane.
-    /// - Returns: how many bytes from the start are stored and durable.
+    /// Starts or resumes receiving a snapshot. Call it on the background queue.
+    /// - Returns: the number of bytes that are already durable, which is the offset to resume from.
     public func beginIncoming(identifier: UInt64, content: SnapshotContent) throws(StoreError) -> UInt64 {
         let state = try directory.beginIncoming(identifier, content: content)
         incoming.withLock { $0 = state }
         return state.syncedBytes
     }
 
-    /// Removes all that came in. Background lane.
+    /// Removes all incoming snapshot files. Call it on the background queue.
     public func discardAllIncoming() {
         incoming.withLock { $0 = nil }
-        // A failure costs only space, and the next call tries again.
+        // A failure only wastes disk space, and the next call tries again.
         try? directory.removeIncoming(keeping: nil)
     }
 
-    /// Stores a piece of an incoming snapshot; offset 0 starts the file anew. Synced after every `incomingSyncBytes` and
-    /// at the end.
+    /// Writes one chunk of an incoming snapshot. Offset 0 truncates the file first. The file is synced every
+    /// `incomingSyncBytes` and after the last chunk.
     public func writeIncoming(identifier: UInt64, atBytes offset: UInt64, bytes: [UInt8]) throws(StoreError) {
         var state = incoming.withLock { $0 }
         if offset == 0, let begun = state, begun.syncedBytes > 0 {
-            // What the state file says must not outlive the bytes it is about.
+            // Remove the state file before truncating the data, so that it never claims bytes that no longer exist.
             try files.remove(directory.incomingStatePath(begun.identifier))
             try files.syncDirectory(directory.path)
             state?.syncedBytes = 0
         }
         let path = incomingSnapshotPath(identifier: identifier)
         if let total = state?.content.sizeBytes {
-            // Asked at every piece, because other programs may take the room meanwhile.
+            // Check the free space for every chunk, because other programs may be using up the disk.
             try files.requireRoom(
                 total - min(total, offset), marginBytes: options.snapshotMarginBytes + directory.growth.pendingBytes,
                 in: directory.path,
-                doing: "take in a snapshot of \(total) bytes")
+                doing: "receive a snapshot of \(total) bytes")
         }
         try files.writePiece(path, atBytes: offset, bytes)
         guard var current = state, current.identifier == identifier else { return }

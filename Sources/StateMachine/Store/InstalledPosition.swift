@@ -1,14 +1,15 @@
-/// Where a generation's state came from when a snapshot brought it: a small file beside the database.
+/// The log position of the snapshot from which a generation was installed, stored in a small file next to the database.
 ///
-/// Consensus needs it after a crash: a state beyond the end of the log is right when a snapshot put it there and the log
-/// was not reset yet, and a lost log otherwise. Not in the database, because replicas must not differ in a single row.
+/// Raft needs it after a crash. A state that is ahead of the log is valid if a snapshot was installed and the log had
+/// not been reset yet; otherwise the log was lost. It is not stored in the database, because all replicas must have
+/// identical rows.
 struct InstalledPosition: Hashable, Sendable {
     var index: UInt64 = 0
     var term: UInt64 = 0
 
     private static let name = "installed"
 
-    /// Zero for a generation that began empty.
+    /// Reads the generation's position. Index and term are zero if the generation was not installed from a snapshot.
     static func read(generationPath: String, files: any StoreFiles) throws(StoreError) -> InstalledPosition {
         let path = generationPath + "/" + name
         guard try files.exists(path) else { return InstalledPosition() }
@@ -16,7 +17,7 @@ struct InstalledPosition: Hashable, Sendable {
         let text = try CheckedLine.decode(try files.read(path, bytesMax: 128), path: path, what: what)
         let numbers = text.split(separator: " ").map { UInt64($0) }
         guard numbers.count == 2, let index = numbers[0], let term = numbers[1] else {
-            throw StoreError(doing: "read \(path)", message: "does not hold \(what)")
+            throw StoreError(doing: "read \(path)", message: "does not contain \(what)")
         }
         return InstalledPosition(index: index, term: term)
     }

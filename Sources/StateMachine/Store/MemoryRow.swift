@@ -1,13 +1,13 @@
 import Glibc
 import JSON
 
-/// A row of `memories` as a value, and the columns computed from metadata.
+/// A decoded row of the `memories` table.
 ///
-/// The order of the columns is defined here. Conversion must never silently drop or repair a field on the way in.
+/// This type defines the column order of queries. Converting a row must never silently drop or repair a field.
 struct MemoryRow {
     var row: Int64
     var memory: Memory
-    /// As stored and as indexed for full text.
+    /// The tags as JSON text, exactly as they are stored and indexed for full-text search.
     var tagsText: String
 
     static let columns = """
@@ -31,13 +31,13 @@ struct MemoryRow {
     }
 }
 
-/// Tags as the JSON array text that is stored and indexed.
+/// Converts between a list of tags and the JSON array text that is stored and indexed.
 enum TagsText {
     static func encode(_ tags: [String]) -> String {
         tags.isEmpty ? "[]" : JSONValue.array(tags.map { .string($0) }).text
     }
 
-    /// Malformed text reads as no tags (it cannot be written through this module).
+    /// Returns no tags for malformed text, which this module never writes.
     static func decode(_ text: String) -> [String] {
         if text.utf8.count <= 2 { return [] }
         do {
@@ -48,7 +48,7 @@ enum TagsText {
     }
 }
 
-/// What is filtered on inside a memory's metadata.
+/// The fields of a memory's metadata that queries can filter on.
 struct MetadataFields: Hashable {
     /// `agent_id`, as text; nil when absent or null.
     var agentID: String?
@@ -61,7 +61,7 @@ struct MetadataFields: Hashable {
         scope = object?["scope"].flatMap(MetadataFields.comparable) ?? "private"
     }
 
-    /// Malformed metadata has no fields.
+    /// Parses metadata as a JSON object. Returns nil if it is empty or malformed.
     static func object(_ metadata: String) -> JSONObject? {
         if metadata.utf8.count <= 2 { return nil }
         do {
@@ -71,7 +71,7 @@ struct MetadataFields: Hashable {
         }
     }
 
-    /// How SQL compares a JSON value with text.
+    /// Returns the text that SQL would use when comparing this JSON value with a string.
     private static func comparable(_ value: JSONValue) -> String? {
         switch value {
         case .null: nil
@@ -81,7 +81,7 @@ struct MetadataFields: Hashable {
         }
     }
 
-    /// The incoming metadata with the existing author kept: `agent_id` is immutable once stored.
+    /// Returns the incoming metadata with the existing `agent_id`, because the author is immutable once stored.
     static func keepingAgent(of existing: String, in incoming: String) -> String {
         guard let agent = object(existing)?["agent_id"], !agent.isNull else { return incoming }
         var merged = object(incoming) ?? JSONObject()
@@ -92,8 +92,8 @@ struct MetadataFields: Hashable {
 }
 
 extension MetadataFields {
-    /// The incoming metadata with the existing policy kept, when it has none of its own: a policy ends when somebody ends
-    /// it, not when the text beside it is stored again.
+    /// Returns the incoming metadata with the existing `governance` policy, unless it has that key itself. A policy
+    /// must be removed explicitly, not as a side effect of storing the memory again.
     static func keepingPolicy(of existing: String, in incoming: String) -> String {
         guard let policy = object(existing)?["governance"], !policy.isNull else { return incoming }
         var merged = object(incoming) ?? JSONObject()
@@ -104,7 +104,7 @@ extension MetadataFields {
 }
 
 extension String {
-    /// Equal bytes. Swift's `==` also calls canonically equivalent texts equal, which the database does not.
+    /// Compares UTF-8 bytes, as SQLite does. Swift's `==` also treats canonically equivalent strings as equal.
     func hasSameBytes(as other: String) -> Bool {
         guard utf8.count == other.utf8.count else { return false }
         var (own, other) = (self, other)

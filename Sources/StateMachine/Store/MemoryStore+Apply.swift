@@ -1,19 +1,21 @@
-/// Applying entries, and when their transaction is committed.
+/// Applies log entries and decides when to commit their SQLite transaction.
 ///
-/// The log is the durable truth, so an answer needs an entry's outcome and not a commit. A commit costs many times
-/// what a small entry does. So small writes share one transaction until somebody reads, a bound is reached, or the
-/// apply lane calls `endTransaction`. Outcomes depend on the log alone, so a transaction that is lost changes none.
+/// The Raft log provides durability, so a response only needs the entry's outcome, not a SQLite commit. A commit costs
+/// many times as much as a small entry, so small writes share one transaction until a read arrives, a limit is reached,
+/// or the apply queue calls `endTransaction`. Outcomes depend only on the log, so losing a transaction does not change
+/// them.
 extension MemoryStore {
-    /// A reader may have to wait for the batch under way, so only small commands join an open transaction.
+    /// Maximum size of a command that may join an open transaction. It is small because a reader may have to wait for
+    /// the current batch.
     private static let lightCommandBytesMax = 16 << 10
 
-    /// Applies entries that follow the applied index without a gap, in one transaction.
+    /// Applies consecutive entries, starting right after the applied index, in one transaction.
     /// - Parameters:
-    ///   - mayEndEarly: the rest is left out once about the allowance of the write-ahead file is written.
-    ///   - mayStayOpen: the transaction may be left for a read, a later batch or `endTransaction` to commit.
-    /// - Returns: the encoded outcome of each that was applied, in order.
-    /// - Throws: with nothing of the batch applied. After want of room the call may be repeated. After anything else
-    ///   the node must stop: the store refuses to go on until reopened.
+    ///   - mayEndEarly: allows the rest of the batch to be skipped once about `walCheckpointBytes` have been written.
+    ///   - mayStayOpen: allows the transaction to stay open until a read, a later batch or `endTransaction` commits it.
+    /// - Returns: the encoded outcome of each applied entry, in order.
+    /// - Throws: an error if the batch failed, in which case none of it was applied. After a disk-full error the call
+    ///   may be retried. After any other error the node must stop, because the store is unusable until it is reopened.
     public func apply(
         _ batch: [LogCommand], mayEndEarly: Bool = false, mayStayOpen: Bool = false
     ) throws(StoreError) -> [[UInt8]] {
@@ -22,7 +24,7 @@ extension MemoryStore {
             try writing("apply") { (writer) throws(StoreError) in
                 let light = mayStayOpen ? lightCommands(of: batch, writer) : []
                 let isLight = light.count == batch.count
-                // Answered entries must not share the fate, or the duration, of a large batch.
+                // Commit acknowledged entries first, so that a large batch can neither delay them nor roll them back.
                 if !isLight || !writer.isInTransaction { try commitAnswered(writer) }
                 let context = writer.context
                 context.writtenTexts = isLight && (writer.isInTransaction || hasAmpleRoom) ? [] : nil
@@ -43,11 +45,12 @@ extension MemoryStore {
         }
     }
 
-    /// Whether entries were answered that are not committed yet. Any thread.
+    /// Whether there are acknowledged entries that are not yet committed to SQLite. Thread-safe.
     public var hasOpenTransaction: Bool { turn.isBehind }
 
-    /// Commits what `apply` has left open.
-    /// - Throws: as `apply` does. After want of room the entries are kept, and the call may be repeated.
+    /// Commits the transaction that `apply` left open.
+    /// - Throws: the same errors as `apply`. After a disk-full error the entries are retained, and the call may be
+    ///   retried.
     public func endTransaction() throws(StoreError) {
         try turn.take { () throws(StoreError) in
             try writing("end a transaction") { (writer) throws(StoreError) in
@@ -57,9 +60,9 @@ extension MemoryStore {
         }
     }
 
-    /// Makes what is applied durable and, as far as readers allow, moves it into the main database file.
-    /// - Returns: the index and term that survive power loss from now on. They are those of the last applied entry,
-    ///   unless an open transaction found no room.
+    /// Makes the applied state durable and checkpoints the WAL into the database file, as far as active readers allow.
+    /// - Returns: the index and term that now survive a power loss. They are those of the last applied entry, unless
+    ///   the open transaction could not be committed because the disk is full.
     public func checkpoint() throws(StoreError) -> (index: UInt64, term: UInt64) {
         try turn.take { () throws(StoreError) in
             let writer = try committedWriter("checkpoint")
@@ -69,20 +72,23 @@ extension MemoryStore {
         }
     }
 
-    /// Runs `body` on the connection that applies. Apply lane only.
+    /// Commits any open transaction and runs `body` on the write connection. Call it only on the apply queue.
     func examine<Result>(_ body: (Database) throws(StoreError) -> Result) throws(StoreError) -> Result {
         try turn.take { () throws(StoreError) in
-            try writing("examine the store", commitAnswered)
-            return try body(try openWriter("examine the store").database)
+            try writing("inspect the store", commitAnswered)
+            return try body(try openWriter("inspect the store").database)
         }
     }
 
-    /// Returns once other connections see every entry through `index`. Any thread.
+    /// Blocks until every entry through `index` is visible to other connections, committing if necessary. Thread-safe.
     func commitForRead(through index: UInt64) throws(StoreError) {
         try turn.take(unlessCommitted: index) { () throws(StoreError) in
-            // After a rollback the apply lane tries again, at its own pace. Each try costs a new connection and a sync.
+            // After a rollback, leave the retry to the apply queue, because each attempt costs a new connection and a
+            // sync.
             if writer?.isInTransaction == false {
-                throw StoreError(doing: "read", message: "answered entries wait for room", isWantOfRoom: true)
+                throw StoreError(
+                    doing: "read", message: "acknowledged entries cannot be committed until disk space is freed",
+                    isWantOfRoom: true)
             }
             do throws(StoreError) { try writing("read", commitAnswered) } catch {
                 if writer == nil, failure == nil {
@@ -94,9 +100,10 @@ extension MemoryStore {
         }
     }
 
-    // MARK: with the turn
+    // MARK: with the writer lock held
 
-    /// The writer without a transaction. It stands before the answered entries if the disk has no room for them.
+    /// Commits the open transaction and returns the writer. If the disk is full, the writer's state does not include
+    /// the acknowledged entries that could not be committed.
     func committedWriter(_ doing: String) throws(StoreError) -> Writer {
         do throws(StoreError) { try writing(doing, commitAnswered) } catch {
             guard error.isWantOfRoom, writer != nil else { throw error }
@@ -112,7 +119,8 @@ extension MemoryStore {
         turn.noteCommitted(index)
     }
 
-    /// A writer is not used again after a failure. Only want of room gets it a successor.
+    /// Runs `body` with the writer, and discards the writer if `body` throws. A new writer is opened only after a
+    /// disk-full error.
     func writing<Result>(
         _ doing: String, _ body: (Writer) throws(StoreError) -> Result
     ) throws(StoreError) -> Result {
@@ -125,14 +133,15 @@ extension MemoryStore {
         }
     }
 
-    /// The decoded commands of the batch, up to the first that has to be committed at once.
+    /// Decodes the leading commands of the batch that may stay in an open transaction. It stops at the first command
+    /// that must be committed immediately.
     private func lightCommands(of batch: [LogCommand], _ writer: Writer) -> [CommandEnvelope] {
         guard batch.count < options.openEntriesMax else { return [] }
         let hasManyRows = writer.context.meta.nextRow - 1 > options.eagerRowsMax
         var light: [CommandEnvelope] = []
         for entry in batch {
             guard entry.kind == .command, (1...Self.lightCommandBytesMax).contains(entry.command.count),
-                // What does not decode is reported when it is applied.
+                // A decoding error is ignored here, because it is reported when the entry is applied.
                 let envelope = try? CommandCodec.decode(entry.command)
             else { break }
             switch envelope.command {
@@ -146,20 +155,22 @@ extension MemoryStore {
         return light
     }
 
-    /// A node cannot be read while it owes a commit that does not fit, so on a tight disk it owes none.
+    /// Whether there is enough free disk space to defer commits. A node cannot serve reads while a deferred commit does
+    /// not fit on the disk, so it commits immediately when space is low.
     var hasAmpleRoom: Bool { room().freeBytes.map { $0 >= options.walCheckpointBytes } ?? true }
 
     func commitAnswered(_ writer: Writer) throws(StoreError) {
         guard !uncommitted.isEmpty else { return }
         if !writer.isInTransaction {
             _ = try writer.apply(uncommitted)
-            // They were published when these entries were applied the first time.
+            // Discard the digests, which were already published when these entries were first applied.
             _ = writer.context.takeDigests()
         }
         try commit(writer)
     }
 
-    /// The index for recall comes before the announcement, so that a reader finds there what it finds in the rows.
+    /// Commits the transaction. The recall index is updated before the commit is announced, so that readers never see
+    /// rows that the index lacks.
     private func commit(_ writer: Writer) throws(StoreError) {
         try writer.commit()
         let applied = writer.context.meta.applied.index
@@ -167,15 +178,17 @@ extension MemoryStore {
         noteCommitted(through: applied)
     }
 
-    /// Goes on from the last commit. The checkpoint lets the next transaction reuse the room of the write-ahead file.
+    /// Opens a new writer at the last commit after a disk-full error. It checkpoints so that the next transaction can
+    /// reuse the space in the WAL.
     private func resume(after failed: Writer) throws(StoreError) {
         let fresh = try failed.successor(options: options)
-        // A batch that was committed before the failure could not be applied a second time.
+        // Do not resume if the failed batch was committed after all, because it cannot be applied a second time.
         let found = fresh.context.meta.applied.index
         guard found == turn.committedIndex, found + UInt64(uncommitted.count) == applied().index else { return }
         writer = fresh
         try checkpoint(fresh)
-        // What was rolled back keeps its room. Beyond the usual size of the file, the log needs that more.
+        // Rolled-back frames still occupy the WAL file. Truncate an oversized file, because the Raft log needs the
+        // space more.
         let fileBytes = Int64(clamping: try files.size(fresh.database.path + "-wal"))
         guard fresh.problem == nil, fileBytes >= 3 * options.walCheckpointBytes else { return }
         do { try fresh.restartWriteAheadFile(walBytes: fileBytes) { false } } catch {
@@ -202,7 +215,7 @@ extension MemoryStore {
 
     private func afterCheckpoint(_ writer: Writer) throws(StoreError) {
         if let bytes = writer.checkpointedWALBytes.take() {
-            // Large answers and snapshots take too long to wait for, and have bounds of their own.
+            // Wait only for short reads. Pinned reads and snapshots take too long, and have their own limits.
             try writer.restartWriteAheadFile(walBytes: bytes) {
                 pool.hasLoans && pool.pins.isEmpty && outgoing?.isPinned != true
             }

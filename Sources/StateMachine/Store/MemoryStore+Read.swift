@@ -1,8 +1,8 @@
-/// Lends readers. Each sees one committed state, which holds every entry that was answered before the call.
+/// Runs reads. Each read sees one committed state, which includes every entry acknowledged before the call.
 extension MemoryStore {
-    /// Runs `body` on one consistent state. Blocks while all connections are lent or a transaction is committed for it,
-    /// so call it on a thread for that.
-    /// - Throws: also want of room, while entries that were answered do not fit on the disk.
+    /// Runs `body` on one consistent state. It blocks while all connections are in use or while an open transaction is
+    /// being committed, so call it on a thread that may block.
+    /// - Throws: the error of `body`, or a disk-full error if acknowledged entries cannot be committed.
     public func read<Result>(
         until interruption: ReadInterruption? = nil, _ body: (StoreReader) throws(StoreError) -> Result
     ) throws(StoreError) -> Result {
@@ -10,8 +10,9 @@ extension MemoryStore {
         return try read(with: try pool.borrow(), until: interruption, body)
     }
 
-    /// Runs `body` at once if that needs neither a commit nor a wait for a connection; otherwise returns nil. For lookups
-    /// of some microseconds, which may then run on an event loop: a hop to another thread costs more than they do.
+    /// Runs `body` immediately if that requires neither a commit nor waiting for a connection, and returns nil
+    /// otherwise. This lets lookups of a few microseconds run on an event loop, where a thread hop would cost more than
+    /// the lookup.
     public func readIfIdle<Result>(
         _ body: (StoreReader) throws(StoreError) -> Result
     ) throws(StoreError) -> Result? {
@@ -19,8 +20,8 @@ extension MemoryStore {
         return try read(with: loan, until: nil, body)
     }
 
-    /// As `readIfIdle`, but an open transaction stays open. Only `StoreReader.similarTitles` sees into it, and only for a
-    /// reader without a position.
+    /// Like `readIfIdle`, but leaves an open transaction uncommitted. Only `StoreReader.similarTitles` sees the
+    /// uncommitted rows, and only if the reader has no viewing namespace.
     public func readHintIfIdle<Result>(
         _ body: (StoreReader) throws(StoreError) -> Result
     ) throws(StoreError) -> Result? {

@@ -1,39 +1,41 @@
-// What a quiet node does so that deleted memories cost neither time nor room.
+// Compaction of an idle store, so that deleted memories cost neither search time nor disk space.
 //
-// Each node tidies by itself: no row changes, only where SQLite keeps it, so digests and answers stay as they are.
+// Each node compacts independently. Only SQLite's physical layout changes, so digests and query results are unaffected.
 
 import CSQLite
 
-/// What one step of tidying did.
+/// The work done by one call of `MemoryStore.compactStep`.
 public enum TidyStep: Sendable {
     case nothing
-    /// Merged a part of the text index.
+    /// Merged part of the full-text index.
     case merged
-    /// Wrote the database anew, without its free pages.
+    /// Rewrote the database without its free pages (`VACUUM`).
     case compacted
 }
 
-/// Where the tidying of one writer stands. The database keeps `removedRows` of the last finished merge as its
-/// `user_version`, which no digest covers. Otherwise every start would write the whole index anew.
+/// The progress of a writer's full-text index merge. The `removedRows` of the last finished merge is stored in the
+/// database's `user_version`, which no digest covers. Otherwise every restart would rewrite the whole index.
 struct TidyProgress {
-    /// How many memories had ever been removed when the last merge began.
+    /// The total number of memories ever removed, as of the start of the last merge.
     var removedRows: Int64 = 0
     var isMerging = false
 }
 
 extension MemoryStore {
-    /// Pages of the text index that one step writes, which takes some tens of milliseconds.
+    /// Pages of the full-text index written per step. One step takes a few tens of milliseconds.
     private static let mergePages = 500
-    /// In SQLite 3.40 each merge of everything adds up to two levels to the index for good, and an index of more than
-    /// 2,000 levels counts as damaged. A level takes at least two bytes of the record that describes the index.
+    /// Size of the FTS5 structure record above which no merge is started. In SQLite 3.40 each full merge permanently
+    /// adds up to two levels to the index, and an index with more than 2,000 levels is reported as corrupt. Each level
+    /// takes at least two bytes of the record.
     private static let structureBytesMax: Int64 = 2_000
 
-    /// Does one bounded step, if there is one to do. Apply lane only.
-    /// - Throws: as `apply` does. After want of room nothing was changed.
+    /// Runs one bounded compaction step, if any is due. Call it only on the apply queue.
+    /// - Throws: the same errors as `apply`. After a disk-full error nothing has changed.
     public func tidy() throws(StoreError) -> TidyStep {
         try turn.take { () throws(StoreError) in
-            try writing("tidy") { (writer) throws(StoreError) in
-                // A migration counts its steps in pages of the former index, which must be alike on all nodes.
+            try writing("compact the store") { (writer) throws(StoreError) in
+                // A migration measures its steps in pages of the old full-text index, so that index must be identical
+                // on all nodes.
                 guard writer.context.meta.hasWords, !writer.context.isMigrating, hasAmpleRoom else { return .nothing }
                 try commitAnswered(writer)
                 if try mergeTextIndex(writer) { return .merged }
@@ -42,8 +44,9 @@ extension MemoryStore {
         }
     }
 
-    /// FTS5 deletes a text by adding a second entry for each of its words, and every search walks through both until
-    /// they meet in a merge. Its own merges reach the oldest entries only when the index has grown many times over.
+    /// Runs one step of a full merge of the full-text index, if enough rows were deleted. FTS5 deletes a document by
+    /// adding a delete marker for each of its terms, and searches read both entries until a merge removes them.
+    /// Automatic merges reach the oldest segments only after the index has grown many times over.
     private func mergeTextIndex(_ writer: Writer) throws(StoreError) -> Bool {
         let rows = Int64(index.view().directory.count)
         let removedRows = writer.context.meta.nextRow - 1 - rows
@@ -55,7 +58,7 @@ extension MemoryStore {
                 "SELECT coalesce(max(length(block)), 0) FROM memories_fts_data WHERE id = 10")
             guard structureBytes <= Self.structureBytesMax else { return false }
         }
-        // A negative number begins a merge of everything, a positive one goes on with it (FTS5, "The 'merge' Command").
+        // A negative page count starts a full merge, and a positive one continues it (FTS5, "The 'merge' Command").
         let pages = writer.tidying.isMerging ? Self.mergePages : -Self.mergePages
         let changesBefore = sqlite3_total_changes(writer.database.handle)
         try writer.reorganize("INSERT INTO memories_fts (memories_fts, rank) VALUES ('merge', \(pages))")
@@ -68,13 +71,15 @@ extension MemoryStore {
         return true
     }
 
-    /// SQLite could also give pages back one by one, but only with a map of them that every write has to keep.
+    /// Runs `VACUUM` if enough of the database is free. Incremental vacuum is not used, because it needs a pointer map
+    /// that every write must maintain.
     private func compact(_ writer: Writer) throws(StoreError) -> Bool {
         let freeBytes = try writer.database.integer("PRAGMA freelist_count") * writer.pageBytes
         let usedBytes = try writer.database.integer("PRAGMA page_count") * writer.pageBytes - freeBytes
         guard Double(freeBytes) >= options.compactionFreeShare * Double(freeBytes + usedBytes),
             freeBytes >= options.compactionBytes.lowerBound, usedBytes <= options.compactionBytes.upperBound,
-            // All that is used passes through the write-ahead file, which a kept state would not let go.
+            // VACUUM writes every used page to the WAL, which could not be truncated while a pinned read or snapshot is
+            // open.
             pool.pins.isEmpty, outgoing?.isPinned != true,
             room().freeBytes.map({ $0 >= 2 * usedBytes + options.walCheckpointBytes }) ?? true
         else { return false }

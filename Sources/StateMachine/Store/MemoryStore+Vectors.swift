@@ -1,13 +1,13 @@
-/// The vectors in memory, as others see them; and their files.
+/// Access to the in-memory vector indexes, and management of their files.
 ///
-/// A file must never be where a snapshot of another cluster could be read beside it: it lies in the
-/// generation, and goes with it. Where a model is optional, nil stands for the first that is kept.
+/// An index file is stored in the generation's directory and removed with it, so it can never be combined with a
+/// snapshot from another cluster. Where a `model` parameter is optional, nil means the first loaded model.
 extension MemoryStore {
-    /// Says whose vectors a start reads into memory.
-    /// - Parameter stored: the tags of the models that the store has vectors of.
+    /// Chooses the models whose vectors are loaded into memory at startup.
+    /// - Parameter stored: the tags of the models for which the store has vectors.
     public typealias ModelChooser = (_ standing: ModelStanding, _ stored: [String]) -> [VectorModel]
 
-    /// nil: the store keeps no vectors between starts.
+    /// Returns the path of the model's index file, or nil if this store does not persist vector indexes.
     static func vectorPath(_ generation: Generation, model: VectorModel) throws(StoreError) -> String? {
         let directory = generation.directory
         guard !directory.files.isSingleThreaded else { return nil }
@@ -22,7 +22,8 @@ extension MemoryStore {
 
     private static let vectorPrefix = "vectors-"
 
-    /// What a start reads. It removes the files of other models, and what a crash left half-written.
+    /// Loads the recall index at startup. It also removes the index files of other models and files left half-written
+    /// by a crash.
     static func recallContents(_ writer: Writer, models: [VectorModel]) throws(StoreError) -> RecallContents {
         let generation = writer.generation
         let files = writer.generation.directory.files
@@ -43,7 +44,8 @@ extension MemoryStore {
         return try RecallContents(writer.database, sources, appliedIndex: writer.context.meta.applied.index)
     }
 
-    /// The vectors in memory stay, as far as they are in the snapshot too: making a graph takes long.
+    /// Builds the recall index for a newly installed snapshot. Vectors that are both in memory and in the snapshot are
+    /// reused, because building the HNSW graph is slow.
     func replacedIndex(_ fresh: Writer, appliedBefore: UInt64) throws(StoreError) -> RecallIndex {
         var sources: [RecallContents.Source] = []
         for (model, vectors) in index.state.withLock({ $0.models.map { ($0.model, $0.vectors.index) } }) {
@@ -62,13 +64,13 @@ extension MemoryStore {
         return index
     }
 
-    // MARK: which models
+    // MARK: model selection
 
-    /// From now on the vectors of these models are kept in memory, and no others. A model that is new among them answers
-    /// once `loadVectors` has read what is stored of it. Any thread; waits for the batch that is being applied.
+    /// Keeps the vectors of exactly these models in memory from now on. A newly added model can be searched once
+    /// `loadVectors` has read its stored vectors. Thread-safe; waits for the batch that is being applied.
     public func keepVectors(of models: [VectorModel]) throws(StoreError) {
         let stale = try turn.take { () throws(StoreError) -> [ModelVectors] in
-            let generation = try openWriter("keep vectors").generation
+            let generation = try openWriter("select the vector models").generation
             let before = index.state.withLock { $0.models.map(\.model) }
             var added: [ModelVectors] = []
             for model in models where !before.contains(model) {
@@ -84,64 +86,68 @@ extension MemoryStore {
         for path in stale.compactMap(\.path) where try files.exists(path) { try files.remove(path) }
     }
 
-    /// Reads the stored vectors of some more rows. Apply stands still meanwhile, for a few milliseconds. Any thread.
-    /// - Returns: whether there was anything to do.
+    /// Loads the stored vectors of up to `rowsMax` more rows. This blocks apply for a few milliseconds. Thread-safe.
+    /// - Returns: whether any model was still being loaded.
     public func loadVectors(rowsMax: Int64 = 256) throws(StoreError) -> Bool {
         guard index.state.withLock({ $0.models.contains { $0.loadedRow != nil } }) else { return false }
         try turn.take { () throws(StoreError) in
-            // What an open transaction has changed is told again with its commit, and then ends the same.
+            // Changes of an open transaction may be read here. They are delivered again on commit, with the same
+            // result.
             let writer = try openWriter("load vectors")
             let begun = index.state.withLock { state in
-                state.models.enumerated().compactMap { place, kept in kept.loadedRow.map { (place, kept.model, $0) } }
+                state.models.enumerated().compactMap { modelIndex, kept in
+                    kept.loadedRow.map { (modelIndex, kept.model, $0) }
+                }
             }
-            guard let (place, model, loadedRow) = begun.first else { return }
+            guard let (modelIndex, model, loadedRow) = begun.first else { return }
             let last = loadedRow + rowsMax
             var found: [(row: Int64, passages: [[Float]])] = []
             try writer.database.eachVectors(of: model.tag, in: (loadedRow + 1)...last) { found.append(($0, $1)) }
             let isLast = last >= writer.context.meta.nextRow - 1
             index.state.withLock { [found] state in
                 for (row, passages) in found
-                where state.directory.packed(row) != nil && !state.models[place].vectors.has(row) {
-                    state.models[place].set(row, passages)
-                    state.models[place].lacksNothing(row)
+                where state.directory.packed(row) != nil && !state.models[modelIndex].vectors.has(row) {
+                    state.models[modelIndex].set(row, passages)
+                    state.models[modelIndex].lacksNothing(row)
                 }
-                state.models[place].loadedRow = isLast ? nil : last
+                state.models[modelIndex].loadedRow = isLast ? nil : last
             }
         }
         index.wake()
         return true
     }
 
-    /// Whether all stored vectors of a model are in memory. Any thread.
+    /// Whether all stored vectors of a model are in memory. Thread-safe.
     public func hasVectors(of model: String? = nil) -> Bool { index.state.withLock { $0.place(of: model) != nil } }
 
-    // MARK: the backlog
+    // MARK: the embedding backlog
 
-    /// Rows that were written without a vector, lowest first; each is given out once.
-    /// - Parameter newest: so many of them are the latest ones instead.
+    /// Dequeues rows that need a vector, in queue order. Each row is returned once.
+    /// - Parameter newest: how many of the `limit` rows to take from the newest end of the queue instead.
     public func takeRowsWithoutVector(of model: String? = nil, limit: Int, newest: Int = 0) -> [Int64] {
         index.withVectors(of: model) { kept, _ in kept.missing.take(limit - newest) + kept.missing.takeNewest(newest) }
             ?? []
     }
 
-    /// Whether rows may lack a vector that were not noticed, so that all have to be looked at; told once.
+    /// Returns whether the queue may be missing rows that need a vector, in which case the caller must scan all rows.
+    /// The call clears the flag.
     public func takeRowsWithoutVectorOverflow(of model: String? = nil) -> Bool {
         index.withVectors(of: model) { kept, _ in exchange(&kept.missing.isPartial, with: false) } ?? false
     }
 
-    /// Notices those of the rows that have none. `StoreReader.allRows` names them all.
+    /// Queues those of `rows` that have no vector. Use `StoreReader.allRows` to check every row.
     public func noticeWithoutVector(_ rows: [Int64], of model: String? = nil) {
         index.notice(rows: rows, withFewerThan: 1, of: model)
     }
 
-    /// Notices those of the long rows that have one vector at most.
+    /// Queues those of the long memories in `rows` that have at most one vector, so that their passages are embedded.
     public func noticeWithoutPassages(_ rows: [Int64], of model: String) {
         index.notice(rows: rows, withFewerThan: 2, of: model)
     }
 
     // MARK: reports
 
-    /// Any thread.
+    /// Returns statistics of a model's vector index. Thread-safe.
     public func vectorReport(of model: String? = nil) -> VectorReport {
         index.state.withLock { state in
             let rows = state.directory.count
@@ -150,13 +156,13 @@ extension MemoryStore {
         }
     }
 
-    /// The vectors of all models together. Any thread.
+    /// The total number of vectors of all models. Thread-safe.
     public func vectorCount() -> Int {
         index.state.withLock { $0.models.reduce(0) { $0 + $1.vectors.slots.passageCount } }
     }
 
-    /// Waits for the thread that links vectors.
-    /// - Parameter until: asked before and after each step of its work.
+    /// Blocks until the vector indexing job has made enough progress, or has ended.
+    /// - Parameter until: the condition to wait for, evaluated initially and after each step of the job.
     public func waitForVectors(_ until: (VectorReport) throws -> Bool) rethrows {
         guard let keeper else { return }
         while true {
@@ -166,7 +172,8 @@ extension MemoryStore {
         }
     }
 
-    /// What became of the vectors' file, for the log: why it was not used, or could not be written. Each is told once.
+    /// Returns a pending log message about the vector index, such as why its file was not used or could not be written.
+    /// Each message is returned once.
     public func takeVectorNote() -> String? {
         let note = vectorNote.withLock { note in
             defer { note = nil }

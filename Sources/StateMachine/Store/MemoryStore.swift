@@ -2,10 +2,11 @@ import Synchronization
 
 /// The replicated memory store of one node: applies the log to SQLite, serves reads, makes and installs snapshots.
 ///
-/// The store holds its directory and connections, and knows nothing of leaders, clocks or the network.
+/// The store owns its directory and connections. It does not depend on leadership, clocks or the network.
 public final class MemoryStore: @unchecked Sendable {
-    // Sendable: `writer`, `uncommitted`, `failure`, `outgoing` and `outgoingAttempts` are used only by who has the `turn`.
-    // `appliedState` is a lock, `pool` and `keeper` lock themselves, the rest never changes.
+    // Sendable: `writer`, `uncommitted`, `failure`, `outgoing` and `outgoingAttempts` are accessed only while holding
+    // `writerLock`. `appliedState` is a mutex, `pool` and `indexingJob` synchronize internally, and the rest is
+    // immutable.
     let directory: StoreDirectory
     var files: any StoreFiles { directory.files }
     let options: StoreOptions
@@ -18,25 +19,26 @@ public final class MemoryStore: @unchecked Sendable {
     private let models: Mutex<ModelStanding>
     private let recent = Mutex(RecentDigests())
     let keys = PublishedKeys()
-    /// nil: there is nothing to keep, or no thread to do it.
+    /// nil if no vectors are kept in memory, or if the store is single-threaded.
     let keeper: VectorKeeper?
     let vectorNote: Mutex<String?>
     private let installedPosition: Mutex<InstalledPosition>
-    /// The incoming snapshot that was begun last.
+    /// The most recently started incoming snapshot.
     let incoming = Mutex<IncomingState?>(nil)
     let turn: WriterTurn
     var writer: Writer?
-    /// Entries that were answered and are not committed. After a rollback for want of room they are applied again.
+    /// Entries that were acknowledged but are not yet committed to SQLite. They are reapplied after a disk-full
+    /// rollback.
     var uncommitted: [LogCommand] = []
     let uncommittedTexts = Mutex(UncommittedTexts())
-    /// What stopped the store while a reader committed, kept for the apply lane to report.
+    /// The error that stopped the store during a commit by a reader. It is saved for the apply queue to report.
     var failure: StoreError?
     var writerForTests: Writer? { writer }
     private var outgoingAttempts: UInt64 = 0
-    /// The state that was pinned last for a snapshot.
+    /// The state that was most recently pinned for an outgoing snapshot.
     private(set) weak var outgoing: PinnedState?
     let diskProblem = Mutex<String?>(nil)
-    /// Tests stop an install at each of its steps with this.
+    /// A test hook that is called at each step of a snapshot install, and can abort it.
     var installStep: ((InstallStep) throws(StoreError) -> Void)?
 
     private init(
@@ -63,9 +65,10 @@ public final class MemoryStore: @unchecked Sendable {
         recent.withLock { $0.add(.init(index: applied.index, digest: applied.digest)) }
     }
 
-    /// Opens the store in `directory`, making it when there is none.
-    /// - Parameter chooseModels: takes the place of `options.vectorModel`.
-    /// - Throws: when the directory holds something else, another schema version, or a `CURRENT` that names nothing.
+    /// Opens the store in `directory`, creating it if it does not exist.
+    /// - Parameter chooseModels: if given, overrides `options.vectorModel`.
+    /// - Throws: if the directory contains other data, an unsupported schema version, or a `CURRENT` file that names a
+    ///   missing generation.
     public static func open(
         directory path: String, options: StoreOptions, files: any StoreFiles = PosixStoreFiles(),
         chooseModels: ModelChooser? = nil
@@ -74,7 +77,8 @@ public final class MemoryStore: @unchecked Sendable {
         let number: UInt64
         if let current = try directory.current() {
             number = current
-            // Pages whose sums were lost would otherwise stay unguarded until somebody reads them.
+            // Compute any missing page checksums now. Otherwise those pages would be unprotected until they are first
+            // read.
             try files.takePageSums(directory.databasePath(number))
         } else {
             number = try create(in: directory, options: options)
@@ -89,8 +93,8 @@ public final class MemoryStore: @unchecked Sendable {
         var models = options.vectorModel.map { [$0] } ?? []
         if let chooseModels { models = chooseModels(writer.context.models, try writer.database.storedModels()) }
         let contents = try recallContents(writer, models: models)
-        let hasKeeper = (chooseModels != nil || !models.isEmpty) && !files.isSingleThreaded
-        let keeper = hasKeeper ? VectorKeeper(options: options.vectorKeeper, growth: directory.growth) : nil
+        let needsIndexingJob = (chooseModels != nil || !models.isEmpty) && !files.isSingleThreaded
+        let keeper = needsIndexingJob ? VectorKeeper(options: options.vectorKeeper, growth: directory.growth) : nil
         try keeper?.start()
         return MemoryStore(
             directory: directory, options: options, writer: writer, installed: installed, contents: contents,
@@ -98,8 +102,8 @@ public final class MemoryStore: @unchecked Sendable {
     }
 
     private static func create(in directory: StoreDirectory, options: StoreOptions) throws(StoreError) -> UInt64 {
-        // A crash while creating leaves a generation in which nothing was ever applied. Anything else without CURRENT
-        // is a damaged directory, and its data must not be thrown away.
+        // A crash during creation leaves a generation with no applied entries. Any other generation without CURRENT
+        // means that the directory is damaged, and its data must not be discarded.
         for number in try directory.generations() where try directory.files.exists(directory.databasePath(number)) {
             let path = directory.databasePath(number)
             let database = try Database(
@@ -109,7 +113,7 @@ public final class MemoryStore: @unchecked Sendable {
             guard applied == 0 else {
                 throw StoreError(
                     doing: "open \(directory.path)",
-                    message: "there is no CURRENT, but \(path) holds data; refusing to start empty")
+                    message: "CURRENT is missing, but \(path) contains data; refusing to start with an empty store")
             }
         }
         let number: UInt64 = 1
@@ -119,7 +123,7 @@ public final class MemoryStore: @unchecked Sendable {
                 path: directory.databasePath(number), files: directory.files, mode: .readWrite,
                 cacheBytes: options.cacheBytes)
             try Schema.create(in: database, options: options)
-            // The whole of it goes into the one file that is synced next.
+            // Checkpoint on close, so that all data is in the database file that is synced next.
             try database.setCheckpointsOnClose(true)
         }
         try directory.files.syncFile(directory.databasePath(number))
@@ -128,45 +132,50 @@ public final class MemoryStore: @unchecked Sendable {
         return number
     }
 
-    // MARK: the apply lane
+    // MARK: the apply queue
 
-    /// What is applied now. Any thread.
+    /// The position and digest of the last applied entry. Thread-safe.
     public func applied() -> AppliedState { appliedState.withLock { $0 } }
 
-    /// The level of the commands that can follow what is applied. Any thread.
+    /// The applied feature level, which determines the commands that can be applied next. Thread-safe.
     public func featureLevel() -> UInt16 { level.withLock { $0 } }
 
-    /// The keys, at least as new as any row that was read before. Any thread.
+    /// The API keys, at least as recent as any row read before this call. Thread-safe.
     public func keyRing() -> KeyRing { keys.ring }
 
-    /// The cluster's embedding model, as of what is applied. Any thread.
+    /// The cluster's embedding model, as of the applied index. Thread-safe.
     public func modelStanding() -> ModelStanding { models.withLock { $0 } }
 
-    /// Whether stored rows are yet to be brought to that level, step by step (`MigrateRowsCommand`). Any thread.
+    /// Whether stored rows are still being migrated to the current feature level (`MigrateRowsCommand`). Thread-safe.
     public func isMigrating() -> Bool { migrating.withLock { $0 } }
 
-    /// How far other stores have been told, as of what is applied. Any thread.
+    /// The progress of replication to federation peers, as of the applied index. Thread-safe.
     public func peerStanding() -> PeerStanding { peers.value }
 
-    /// - Parameter observer: told of this and every further standing, on the apply lane; must return at once.
+    /// Registers an observer of the peer replication state.
+    /// - Parameter observer: called with the current value, then on the apply queue after each change. It must not
+    ///   block.
     public func observePeers(_ observer: @escaping @Sendable (PeerStanding) -> Void) { peers.observe(observer) }
 
-    /// What the nodes' clocks agree on, as of what is applied. Any thread.
+    /// The time agreed between the nodes' clocks, as of the applied index. Thread-safe.
     public func agreedTime() -> AgreedTime { time.value }
 
-    /// - Parameter observer: told of this and every further state, on the apply lane; must return at once.
+    /// Registers an observer of the agreed time.
+    /// - Parameter observer: called with the current value, then on the apply queue after each change. It must not
+    ///   block.
     public func observeTime(_ observer: @escaping @Sendable (AgreedTime) -> Void) { time.observe(observer) }
 
-    /// The digests after each of the last entries, ascending. Any thread.
+    /// The state digests after each of the most recent entries, in ascending index order. Thread-safe.
     public func recentDigests() -> [RecentDigests.Entry] { recent.withLock { $0.entries } }
     public func recentDigest(at index: UInt64) -> [UInt8]? { recent.withLock { $0.digest(at: index) } }
 
-    /// Where the state was last replaced by a snapshot; zeros when never. Any thread.
+    /// The log position of the last installed snapshot, or zeros if none was installed. Thread-safe.
     public func installed() -> (index: UInt64, term: UInt64) {
         installedPosition.withLock { ($0.index, $0.term) }
     }
 
-    /// Whether `apply` still works: false after a failure that only reopening heals, and after `close`. Apply lane only.
+    /// Whether `apply` can still be called. It is false after `close` and after a failure that requires reopening the
+    /// store. Call it only on the apply queue.
     public var isUsable: Bool { turn.take { writer != nil } }
 
     func openWriter(_ doing: String) throws(StoreError) -> Writer {
@@ -176,7 +185,8 @@ public final class MemoryStore: @unchecked Sendable {
         return writer
     }
 
-    /// Closes the store. Reads at work finish; later calls throw. An open transaction is left to the log.
+    /// Closes the store. Running reads finish, and later calls throw. An open transaction is discarded; its entries are
+    /// replayed from the log.
     public func close() {
         pool.close()
         turn.take { writer = nil }
@@ -185,10 +195,10 @@ public final class MemoryStore: @unchecked Sendable {
 
     deinit { keeper?.stop() }
 
-    /// What recall keeps in memory. Any thread.
+    /// The in-memory recall index. Thread-safe.
     var index: RecallIndex { pool.index }
 
-    /// Tells what the entries so far have led to. Their rows may not be committed yet; a read sees to that.
+    /// Publishes the applied state to other threads. Its rows may not be committed yet; the next read commits them.
     func publish(_ writer: Writer) {
         let context = writer.context
         let applied = context.meta.applied
@@ -211,7 +221,7 @@ public final class MemoryStore: @unchecked Sendable {
 
     // MARK: snapshots
 
-    /// Pins the state as it is now. The returned work, run once on any thread, copies it to a file.
+    /// Pins the current state for a snapshot. The returned closure copies it to a file; call it once, on any thread.
     public func prepareSnapshot() throws(StoreError) -> @Sendable () -> Result<StoreSnapshot, StoreError> {
         let pinned = try turn.take { () throws(StoreError) in
             let writer = try committedWriter("prepare a snapshot")
@@ -225,11 +235,11 @@ public final class MemoryStore: @unchecked Sendable {
         return { [options, directory] in pinned.copy { options.snapshotMarginBytes + directory.growth.pendingBytes } }
     }
 
-    /// Where an incoming snapshot may be written; on the same file system as the store.
+    /// The path to which an incoming snapshot is written. It is on the same file system as the store.
     public func incomingSnapshotPath(identifier: UInt64) -> String { directory.incomingPath(identifier) }
 
-    /// Removes a snapshot file, made here or received. One that is gone is fine; a failure costs only space, which the
-    /// next open gives back.
+    /// Removes an outgoing or incoming snapshot file. Errors are ignored: they only waste disk space, which the next
+    /// open reclaims.
     public func discardSnapshot(path: String) {
         guard directory.isSnapshotPath(path) else { return }
         do {
@@ -240,10 +250,11 @@ public final class MemoryStore: @unchecked Sendable {
         }
     }
 
-    /// Replaces the whole state by a snapshot file whose bytes the caller has verified. The file is consumed.
-    /// A crash leaves either the old state or the new one, whole.
-    /// - Throws: when the file does not hold what is said, or would go back. The node must stop unless the store still
-    ///   answers `apply`: a refusal before anything was changed leaves it usable.
+    /// Replaces the whole state with a snapshot file whose checksum the caller has verified. The file is consumed. A
+    /// crash leaves either the complete old state or the complete new one.
+    /// - Throws: if the file is not at `index` and `term`, or is not newer than the applied state. The store stays
+    ///   usable if it rejected the snapshot before changing anything. Otherwise (`isUsable` is false) the node must
+    ///   stop.
     public func install(snapshotPath: String, index: UInt64, term: UInt64) throws(StoreError) {
         try turn.take { () throws(StoreError) in
             try install(snapshotPath, index: index, term: term, over: try committedWriter("install a snapshot"))
@@ -255,7 +266,7 @@ public final class MemoryStore: @unchecked Sendable {
         guard index > applied.index else {
             throw StoreError(
                 doing: "install a snapshot",
-                message: "it is at index \(index), the store already at \(applied.index)")
+                message: "the snapshot is at index \(index), but the store has already applied index \(applied.index)")
         }
         let next = old.generation.number + 1
         let install = SnapshotInstall(directory: directory, options: options, step: installStep)
@@ -265,7 +276,7 @@ public final class MemoryStore: @unchecked Sendable {
             fresh = try install.run(
                 snapshotPath: snapshotPath, installed: InstalledPosition(index: index, term: term), generation: next)
         } catch {
-            // Past the switch or not, memory and disk may disagree: only a reopen tells.
+            // CURRENT may or may not have been switched, so memory and disk may disagree until the store is reopened.
             writer = nil
             if error.isWantOfRoom, try directory.current() == old.generation.number {
                 try files.removeDirectory(directory.generationPath(next))
@@ -273,21 +284,21 @@ public final class MemoryStore: @unchecked Sendable {
             }
             throw error
         }
-        // Consumed; what was known of it goes too.
+        // The snapshot file was moved into the generation. This removes its state file.
         discardSnapshot(path: snapshotPath)
         writer = fresh
         keys.advance(to: fresh.context.keys)
         do {
             let index = try replacedIndex(fresh, appliedBefore: old.context.meta.applied.index)
-            // Rows and what recall knows of them change together: a reader has both of one state.
+            // Switch the database and the recall index together, so that a reader gets both from the same generation.
             old.generation.markReplaced()
             pool.replace(fresh.generation, index)
         } catch {
-            // The state is the new one, and what recall has in memory is not: only a reopen brings them together.
+            // The database has the new state but the recall index does not, so the store must be reopened.
             writer = nil
             throw error
         }
-        // What was received was synced before it took the old state's place.
+        // The snapshot was synced before it replaced the old state, so its index is durable.
         self.index.noteDurable(index)
         installedPosition.withLock { $0 = InstalledPosition(index: index, term: term) }
         noteCommitted(through: index)

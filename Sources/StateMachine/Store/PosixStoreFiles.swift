@@ -2,13 +2,14 @@ import CPageChecksums
 import CSQLite
 import Glibc
 
-/// The files of the operating system: what the store runs on.
+/// The production implementation of `StoreFiles`, which uses the operating system's file system.
 ///
-/// The POSIX calls of this module are here. A failed sync is never ignored, because the data may not be durable.
+/// A failed sync is never ignored, because the data may not be durable.
 public struct PosixStoreFiles: StoreFiles {
     public init() {}
 
-    /// Compares every page with what was written (`CPageChecksums.h`). SQLite can only refuse it for want of memory.
+    /// The name of the SQLite VFS that verifies page checksums (`CPageChecksums.h`). Registering it can fail only when
+    /// memory is exhausted.
     private static let withPageSums: String? =
         mneme_page_sums_register() == SQLITE_OK ? MNEME_PAGE_SUMS_FILE_SYSTEM : nil
     public var sqliteFileSystem: String? { Self.withPageSums }
@@ -18,12 +19,12 @@ public struct PosixStoreFiles: StoreFiles {
         StoreError(doing: doing, message: String(cString: strerror(code)) + (code == EFBIG ? sizeLimitText : ""))
     }
 
-    /// Empty unless this process may only write files up to some size.
+    /// A suffix for error messages that states the process's file size limit. It is empty if there is no limit.
     static var sizeLimitText: String {
         let resource = __rlimit_resource_t(RLIMIT_FSIZE.rawValue)
         var limit = rlimit()
         guard getrlimit(resource, &limit) == 0, limit.rlim_cur < Int64.max else { return "" }
-        return "; ulimit -f allows files of \(limit.rlim_cur) bytes"
+        return "; ulimit -f limits files to \(limit.rlim_cur) bytes"
     }
 
     private static func writeFailure(_ doing: @autoclosure () -> String) -> StoreError {
@@ -39,19 +40,19 @@ public struct PosixStoreFiles: StoreFiles {
         return UInt64(status.f_bavail) * UInt64(status.f_frsize)
     }
 
-    /// For messages: bytes that the file system of `path` still has for this user.
+    /// The disk space available to this user on the file system of `path`, formatted for error messages.
     static func freeBytesText(_ path: String) -> String {
-        PosixStoreFiles().freeBytes(path).map { "\($0) bytes" } ?? "an unknown number of bytes"
+        PosixStoreFiles().freeBytes(path).map { "\($0) bytes" } ?? "unknown"
     }
 
     public func takePageSums(_ path: String) throws(StoreError) {
         var lostFrame: UInt32 = 0
         let code = mneme_page_sums_take(path, &lostFrame)
-        if code != 0 { throw Self.failure("take the page sums of \(path)", code) }
+        if code != 0 { throw Self.failure("compute the page checksums of \(path)", code) }
         guard lostFrame == 0 else {
             throw StoreError(
                 doing: "open \(path)",
-                message: "the disk has changed a page since it was written: frame \(lostFrame) in \(path)-wal",
+                message: "page checksum mismatch: frame \(lostFrame) in \(path)-wal",
                 sqliteCode: StoreError.changedPage)
         }
     }
@@ -65,10 +66,14 @@ public struct PosixStoreFiles: StoreFiles {
     public func pageSumsProblem(_ path: String) -> String? {
         let code = mneme_page_sums_error(path)
         guard code != 0 else { return nil }
-        return "cannot \(Self.failure("write \(path)-sums", code)); the next start takes the pages unchecked"
+        return
+            """
+            cannot \(Self.failure("write \(path)-sums", code)); the next start will accept the pages without verifying \
+            them
+            """
     }
 
-    /// Why SQLite cannot open a database there, if the length of the path is the reason.
+    /// Returns an error message if `path` is too long for SQLite to open, and nil otherwise.
     static func lengthProblem(_ path: String) -> String? {
         let parent = StoreDirectory.parent(of: path)
         guard let system = sqlite3_vfs_find(nil), let resolved = realpath(parent, nil) else { return nil }
@@ -76,8 +81,11 @@ public struct PosixStoreFiles: StoreFiles {
         let bytes = Int(strlen(resolved)) + path.utf8.count - parent.utf8.count
         let bytesMax = Int(system.pointee.mxPathname) - "-journal".utf8.count
         guard bytes > bytesMax else { return nil }
-        return "the path is too long: it has \(bytes) bytes with its links resolved, and SQLite takes at most "
-            + "\(bytesMax). Move the data directory to a shorter path"
+        return
+            """
+            the path is too long: it has \(bytes) bytes with symbolic links resolved, and SQLite allows at most \
+            \(bytesMax). Move the data directory to a shorter path
+            """
     }
 
     // MARK: directories
@@ -113,14 +121,14 @@ public struct PosixStoreFiles: StoreFiles {
 
     public func exists(_ path: String) throws(StoreError) -> Bool {
         if access(path, F_OK) == 0 { return true }
-        // Anything but "there is none" says nothing about whether there is one.
-        guard errno == ENOENT || errno == ENOTDIR else { throw Self.failure("look for \(path)") }
+        // Only ENOENT and ENOTDIR prove that the file is absent. Any other error leaves that unknown.
+        guard errno == ENOENT || errno == ENOTDIR else { throw Self.failure("check the existence of \(path)") }
         return false
     }
 
     public func size(_ path: String) throws(StoreError) -> UInt64 {
         var status = stat()
-        guard stat(path, &status) == 0 else { throw Self.failure("look at \(path)") }
+        guard stat(path, &status) == 0 else { throw Self.failure("stat \(path)") }
         return UInt64(max(0, status.st_size))
     }
 
@@ -157,7 +165,8 @@ public struct PosixStoreFiles: StoreFiles {
             if step < 0 && errno == EINTR { continue }
             guard step >= 0 else { throw Self.failure("read \(path)") }
             guard step > 0 else {
-                throw StoreError(doing: "read \(path)", message: "it ends before byte \(offset + UInt64(count))")
+                throw StoreError(
+                    doing: "read \(path)", message: "unexpected end of file before byte \(offset + UInt64(count))")
             }
             done += step
         }

@@ -1,12 +1,12 @@
 import Glibc
 
-/// Read-only connections, lent to one thread at a time.
+/// A pool of read-only connections, each used by one thread at a time.
 ///
-/// Each is lent with what recall keeps in memory of its rows. Both must be of the same generation, and never of one
-/// that was replaced.
+/// A connection is handed out together with the recall index. Both must belong to the same generation, and never to one
+/// that has been replaced.
 final class ReaderPool: @unchecked Sendable {
-    // Sendable: every stored `var` is read and written only between `lock` and `unlock` of `mutex`. A `Reader` is
-    // reachable either from `idle` (under the mutex) or from the one caller it is lent to, never both.
+    // Sendable: every stored `var` is accessed only while `mutex` is locked. A `Reader` is reachable either from `idle`
+    // (under the mutex) or from the one caller that borrowed it, never from both.
 
     final class Reader {
         let generation: Generation
@@ -19,7 +19,7 @@ final class ReaderPool: @unchecked Sendable {
         }
     }
 
-    /// A connection, and what recall knows of the state it sees.
+    /// A borrowed connection and the recall index of its generation.
     struct Loan {
         let reader: Reader
         let index: RecallIndex
@@ -74,7 +74,7 @@ final class ReaderPool: @unchecked Sendable {
         return try lendAndUnlock()
     }
 
-    /// Never waits: returns nil when all connections are lent.
+    /// Borrows a connection without blocking. Returns nil if all connections are in use.
     func borrowIdle() throws(StoreError) -> Loan? {
         pthread_mutex_lock(mutex)
         if lent < connectionsMax && generation != nil { return try lendAndUnlock() }
@@ -114,7 +114,7 @@ final class ReaderPool: @unchecked Sendable {
         pthread_mutex_unlock(mutex)
     }
 
-    /// From now on connections go to `next`. Readers at work finish with what they have.
+    /// Opens new connections on generation `next` from now on. Running reads finish on their old connections.
     func replace(_ next: Generation, _ index: RecallIndex) { replace(with: next, index) }
 
     func close() {
@@ -130,7 +130,7 @@ final class ReaderPool: @unchecked Sendable {
         idle = []
         pthread_cond_broadcast(returned)
         pthread_mutex_unlock(mutex)
-        // Outside the lock: closing connections touches files.
+        // Release the old connections outside the lock, because closing them does file I/O.
         _ = consume old
     }
 }

@@ -1,6 +1,7 @@
-/// The rolling digests of the last entries, so that nodes can be compared at one index while they go on applying.
+/// The rolling state digests of the most recent entries, so that nodes can be compared at the same index while they
+/// continue to apply.
 ///
-/// They are kept in a ring in memory, which is empty after a start.
+/// The digests are held in an in-memory ring buffer, which is empty after a restart.
 public struct RecentDigests: Sendable {
     public struct Entry: Hashable, Sendable {
         public var index: UInt64
@@ -25,7 +26,7 @@ public struct RecentDigests: Sendable {
         (ring[..<next].last { $0.index == index } ?? ring[next...].last { $0.index == index })?.digest
     }
 
-    /// Ascending.
+    /// The entries in ascending index order.
     public var entries: [Entry] {
         ring.count < RecentDigests.countMax ? ring : Array(ring[next...] + ring[..<next])
     }

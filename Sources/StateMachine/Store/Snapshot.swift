@@ -1,12 +1,12 @@
 // Snapshots: copying a pinned state to a file, and installing a received file as a new generation.
 //
-// A snapshot is never merged into existing data, and the store switches to it only when everything is durable.
+// A snapshot is never merged into existing data, and the store switches to it only after it is fully durable.
 
 import CSQLite
 import Failpoint
 import Synchronization
 
-/// A finished snapshot file: a whole SQLite database.
+/// A finished snapshot file, which is a complete SQLite database.
 public struct StoreSnapshot: Hashable, Sendable {
     public var index: UInt64
     public var term: UInt64
@@ -14,7 +14,7 @@ public struct StoreSnapshot: Hashable, Sendable {
     public var sizeBytes: UInt64
     /// SHA-256 of the file.
     public var sha256: [UInt8]
-    /// Which builds can install it.
+    /// The snapshot format version, which determines the releases that can install it.
     public var format: UInt16
     public init(index: UInt64, term: UInt64, path: String, sizeBytes: UInt64, sha256: [UInt8], format: UInt16) {
         self.index = index
@@ -26,10 +26,10 @@ public struct StoreSnapshot: Hashable, Sendable {
     }
 }
 
-/// A read transaction that holds one state, waiting to be copied.
+/// An open read transaction that pins one state until it is copied to a snapshot file.
 final class PinnedState: @unchecked Sendable {
-    // Sendable: the connection is inside a lock and is taken out by the one call that copies; before and after that call
-    // nobody can reach it.
+    // Sendable: the connection is protected by a mutex, and is taken out of it by the single call that copies the
+    // state. No other code can reach it.
     private let held: Mutex<Database?>
     private let isReleased = Atomic<Bool>(false)
     private let sourcePath: String
@@ -43,11 +43,12 @@ final class PinnedState: @unchecked Sendable {
             path: generation.databasePath, files: generation.directory.files, mode: .readOnly, cacheBytes: 1 << 20,
             keeping: generation)
         try database.execute("BEGIN")
-        // The first read is what fixes the state.
+        // SQLite fixes a transaction's view of the database at its first read.
         let pinned = try Meta.read(database)
         guard pinned.applied == applied else {
             throw StoreError(
-                doing: "prepare a snapshot", message: "pinned index \(pinned.applied.index), not \(applied.index)")
+                doing: "prepare a snapshot",
+                message: "the pinned state is at index \(pinned.applied.index), expected \(applied.index)")
         }
         self.sourcePath = generation.databasePath
         self.path = path
@@ -57,7 +58,7 @@ final class PinnedState: @unchecked Sendable {
         self.held = Mutex(database)
     }
 
-    /// The first caller gets the connection.
+    /// Takes ownership of the connection. Returns nil on every call after the first.
     private func take() -> Database? {
         held.withLock { slot in
             let value = slot
@@ -66,13 +67,14 @@ final class PinnedState: @unchecked Sendable {
         }
     }
 
-    /// Whether the state still keeps the write-ahead file from being reused.
+    /// Whether the read transaction is still open, which prevents the WAL from being reused.
     var isPinned: Bool { !isReleased.load(ordering: .relaxed) }
 
-    /// - Parameter marginBytes: the copy is given up as soon as it would leave less than this free.
+    /// Copies the pinned state to the snapshot file, verifies the copy and syncs it.
+    /// - Parameter marginBytes: the copy is aborted as soon as it would leave less than this much disk space free.
     func copy(marginBytes: () -> UInt64) -> Result<StoreSnapshot, StoreError> {
         guard let source = take() else {
-            return .failure(StoreError(doing: "copy a snapshot", message: "this pinned state was copied already"))
+            return .failure(StoreError(doing: "copy a snapshot", message: "this pinned state has already been copied"))
         }
         do throws(StoreError) {
             try copyPages(from: source, marginBytes: marginBytes)
@@ -97,7 +99,8 @@ final class PinnedState: @unchecked Sendable {
         }
     }
 
-    /// The backup reads through the open transaction, so later commits are invisible to it.
+    /// Copies the database with SQLite's backup API. It reads through the open transaction, so it does not see later
+    /// commits.
     private func copyPages(from source: Database, marginBytes: () -> UInt64) throws(StoreError) {
         defer { isReleased.store(true, ordering: .relaxed) }
         let pageBytes = try source.integer("PRAGMA page_size")
@@ -118,7 +121,7 @@ final class PinnedState: @unchecked Sendable {
         do throws(StoreError) {
             while step == SQLITE_OK {
                 step = sqlite3_backup_step(backup, 256)
-                // Writes go on meanwhile, and so do other programs.
+                // Recheck the free space, because apply and other programs keep writing during the copy.
                 if step == SQLITE_OK { try requireRoom(pages: Int64(sqlite3_backup_remaining(backup))) }
             }
         } catch {
@@ -133,18 +136,19 @@ final class PinnedState: @unchecked Sendable {
         try source.execute("COMMIT")
     }
 
-    /// A damaged page whose sum was not known is copied as it is. Every receiver would refuse such a copy by this same
-    /// check, again and again, and the node that has the damage would never learn of it.
+    /// Runs `quick_check` on the copy and returns the problem found, if any. A corrupt page without a known checksum is
+    /// copied undetected. Every receiver would reject such a snapshot repeatedly, and the node with the corruption
+    /// would never find out.
     private func findDamage() throws(StoreError) -> String? {
         let copy = try Database(path: path, files: files, mode: .readWrite, cacheBytes: 8 << 20)
-        // Nothing is written; this only removes the empty write-ahead file at the end.
+        // Nothing is written. The checkpoint only removes the empty WAL file on close.
         try copy.setCheckpointsOnClose(true)
         let report = try copy.text("PRAGMA quick_check(1)")
         return report.hasSameBytes(as: "ok") ? nil : report.split(separator: "\n").joined(separator: " ")
     }
 }
 
-/// The moments of an install, in order.
+/// The steps of a snapshot install, in order.
 enum InstallStep: CaseIterable {
     case begin, generationMade, fileMoved, fileSynced, opened, switched
 
@@ -160,6 +164,7 @@ enum InstallStep: CaseIterable {
     }
 }
 
+/// Verifies a received snapshot file and installs it as a new generation.
 struct SnapshotInstall {
     let directory: StoreDirectory
     let options: StoreOptions
@@ -180,12 +185,13 @@ struct SnapshotInstall {
         try directory.files.syncFile(snapshotPath)
         try directory.files.move(snapshotPath, to: directory.databasePath(number))
         try installed.write(generationPath: directory.generationPath(number), files: directory.files)
-        // A page without its sum could change unseen, and reach every node with the next snapshot.
+        // Compute the page checksums now. A page without one could be corrupted undetected and spread to every node in
+        // the next snapshot.
         try directory.files.takePageSums(directory.databasePath(number))
         try reached(.fileMoved)
         try directory.files.syncDirectory(directory.generationPath(number))
         try reached(.fileSynced)
-        // Opened before the switch: a file that SQLite will not have must not become CURRENT.
+        // Open the database before switching, so that a file that SQLite rejects never becomes CURRENT.
         let generation = Generation(number: number, directory: directory)
         let writer = try Writer(generation: generation, options: options)
         try reached(.opened)
@@ -194,7 +200,8 @@ struct SnapshotInstall {
         return writer
     }
 
-    /// The transfer checked the bytes; this checks that they are the state that was promised.
+    /// Checks that the file is an intact database at the given index and term. The transfer has already verified its
+    /// hash.
     func verify(_ path: String, index: UInt64, term: UInt64) throws(StoreError) {
         guard try directory.files.exists(path) else {
             throw StoreError(doing: "install a snapshot", message: "\(path) does not exist")
@@ -202,19 +209,23 @@ struct SnapshotInstall {
         do {
             let database = try Database(
                 path: path, files: directory.files, mode: .readWrite, cacheBytes: options.cacheBytes)
-            // Nothing is written here: no write-ahead file may be left beside one that is moved.
+            // Nothing is written here. Checkpoint on close, so that no WAL file is left behind when the database is
+            // moved.
             try database.setCheckpointsOnClose(true)
             try Schema.verify(database, options: options)
             let applied = try Meta.read(database).applied
             guard applied.index == index, applied.term == term else {
                 throw StoreError(
                     doing: "install a snapshot",
-                    message: "\(path) holds index \(applied.index) term \(applied.term), expected \(index) term \(term)"
+                    message:
+                        """
+                        \(path) is at index \(applied.index) term \(applied.term), expected index \(index) term \(term)
+                        """
                 )
             }
             let report = try database.text("PRAGMA quick_check(1)")
             guard report.hasSameBytes(as: "ok") else {
-                throw StoreError(doing: "install a snapshot", message: "\(path) is damaged: \(report)")
+                throw StoreError(doing: "install a snapshot", message: "\(path) is corrupt: \(report)")
             }
         }
     }

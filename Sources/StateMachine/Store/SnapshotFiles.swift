@@ -1,29 +1,31 @@
-/// Pieces of snapshot files, for the transfer between nodes.
+/// Access to snapshot files for transfers between nodes.
 ///
-/// These calls read what `prepareSnapshot` made and compute the digest of what arrived. They touch only files whose
-/// names the store's directory hands out for snapshots. They use no connection, so they are safe beside apply.
+/// These calls read the files that `prepareSnapshot` created and hash the files that were received. They touch only the
+/// store directory's snapshot files and use no connection, so they can run concurrently with apply.
 extension MemoryStore {
-    /// What this build can install.
+    /// The snapshot formats that this build can install.
     public static var snapshotFormatsRead: ClosedRange<UInt16> {
         UInt16(BaselineSchema.version)...UInt16(Schema.version)
     }
 
-    /// The format of a snapshot is the version of its tables. The first release calls schemas 2 and 3
-    /// both 3, and reads nothing else: until the cluster reaches the next level a new node has to speak like it.
+    /// Returns the snapshot format for a schema version; normally they are equal. The first release labels both schema
+    /// 2 and schema 3 as format 3 and accepts no other format, so a newer node must do the same until the cluster
+    /// reaches the next feature level.
     static func snapshotFormat(schemaVersion: Int64) -> UInt16 { UInt16(max(schemaVersion, BaselineSchema.version)) }
 
-    /// What is free after the next checkpoint, and what the last one had to do without. Any thread.
+    /// Returns the disk space that will be free after the next checkpoint, and any problem that the last checkpoint
+    /// had. Thread-safe.
     public func room() -> (freeBytes: UInt64?, problem: String?) {
         let free = files.freeBytes(directory.path).map { $0 - min($0, directory.growth.pendingBytes) }
         return (free, diskProblem.withLock { $0 })
     }
 
-    /// Exactly `count` bytes of a snapshot made here.
+    /// Reads exactly `count` bytes of a snapshot file that this store created.
     public func readSnapshot(path: String, atBytes offset: UInt64, count: Int) throws(StoreError) -> [UInt8] {
         try files.readPiece(path, atBytes: offset, count: count)
     }
 
-    /// SHA-256 of all that arrived of an incoming snapshot.
+    /// Returns the SHA-256 of all bytes received so far for an incoming snapshot.
     public func incomingDigest(identifier: UInt64) throws(StoreError) -> [UInt8] {
         try files.digest(incomingSnapshotPath(identifier: identifier))
     }

@@ -19,12 +19,13 @@ struct StateDigest {
         case migrated = 10
     }
 
-    /// Bytes gathered before they are hashed: one entry may change any number of rows.
+    /// The number of bytes buffered before they are hashed. The buffer is bounded because one entry may change any
+    /// number of rows.
     private static let gatheredBytesMax = 64 << 10
 
     private let hash: SHA256
     private var effects = ByteWriter(capacity: 4096)
-    /// How much was hashed for all entries together.
+    /// The total number of bytes hashed for all entries.
     private(set) var takenBytes = 0
 
     init() throws(StoreError) { hash = try SHA256() }
@@ -64,7 +65,7 @@ struct StateDigest {
         try hashIfLarge()
     }
 
-    /// Only what a touch can change; the rest of the row went in when it was written.
+    /// Hashes only the columns that a touch can change. The rest of the row was hashed when it was written.
     mutating func memoryTouched(row: Int64, _ touched: TouchedColumns) throws(StoreError) {
         effects.byte(Mark.memoryTouched.rawValue)
         effects.signed(row)
@@ -110,7 +111,7 @@ struct StateDigest {
         try hashIfLarge()
     }
 
-    /// A row of one of the tables of feature level 2.
+    /// Hashes a change to a row of a table described by `Table` (feature level 2 and later).
     mutating func add(_ mark: Mark, _ table: Table, _ values: [Value]) throws(StoreError) {
         effects.byte(mark.rawValue)
         effects.byte(table.number)

@@ -10,7 +10,7 @@ final class Statement {
 
     init(database: OpaquePointer, sql: String) throws(StoreError) {
         var prepared: OpaquePointer?
-        // Persistent: SQLite keeps such statements off its small-allocation pool.
+        // The persistent flag keeps long-lived statements out of SQLite's lookaside memory pool.
         let code = sqlite3_prepare_v3(database, sql, -1, UInt32(SQLITE_PREPARE_PERSISTENT), &prepared, nil)
         guard code == SQLITE_OK, let prepared else {
             throw Database.error(database, doing: "prepare \(Statement.short(sql))")
@@ -30,7 +30,7 @@ final class Statement {
         guard code == SQLITE_OK else { throw Database.error(database, doing: "bind to \(Statement.short(sql))") }
     }
 
-    // MARK: binding, parameters counted from 1
+    // MARK: binding (parameters are numbered from 1)
 
     func bind(_ position: Int32, _ value: Int64) throws(StoreError) {
         try check(sqlite3_bind_int64(handle, position, value))
@@ -74,6 +74,7 @@ final class Statement {
 
     // MARK: running
 
+    /// Advances to the next result row.
     /// - Returns: whether there is a row to read.
     func step() throws(StoreError) -> Bool {
         switch sqlite3_step(handle) {
@@ -83,16 +84,17 @@ final class Statement {
         }
     }
 
-    /// Runs a statement that gives no rows, and makes it ready for the next time.
+    /// Runs the statement to completion, ignoring any rows, and resets it.
     func run() throws(StoreError) {
         defer { reset() }
         while try step() {}
     }
 
-    /// The code of `sqlite3_reset` repeats the error of the step that failed, which has been thrown already.
+    /// Resets the statement. The result of `sqlite3_reset` is ignored, because it only repeats the error that `step`
+    /// has already thrown.
     func reset() { _ = sqlite3_reset(handle) }
 
-    // MARK: columns, counted from 0
+    // MARK: columns (numbered from 0)
 
     func isNull(_ column: Int32) -> Bool { sqlite3_column_type(handle, column) == SQLITE_NULL }
 
@@ -108,7 +110,7 @@ final class Statement {
 
     func optionalText(_ column: Int32) -> String? { isNull(column) ? nil : text(column) }
 
-    /// The bytes of a text column, borrowed until the next step.
+    /// Calls `body` with the bytes of a text column. They are valid only until the next `step`.
     func withBytes<Result>(_ column: Int32, _ body: (UnsafeRawBufferPointer) -> Result) -> Result {
         let start = sqlite3_column_text(handle, column)
         let count = start == nil ? 0 : Int(sqlite3_column_bytes(handle, column))
@@ -120,7 +122,7 @@ final class Statement {
         return Array(UnsafeRawBufferPointer(start: start, count: Int(sqlite3_column_bytes(handle, column))))
     }
 
-    /// A column as it came in.
+    /// Returns a column's value in the storage class that it was stored with.
     func value(_ column: Int32) -> Value {
         switch sqlite3_column_type(handle, column) {
         case SQLITE_NULL: .null
@@ -131,7 +133,7 @@ final class Statement {
         }
     }
 
-    /// Every column of the row with its type, so that no two different rows give the same bytes.
+    /// Serializes every column of the current row with its type, so that different rows always produce different bytes.
     func writeColumns(to writer: inout ByteWriter) {
         for column in 0..<sqlite3_column_count(handle) {
             let kind = sqlite3_column_type(handle, column)

@@ -1,8 +1,8 @@
-/// The directory of a store: `CURRENT` names the generation, a directory that holds the database files. A generation is
-/// only ever replaced as a whole, by renaming a new `CURRENT` into place.
+/// The directory layout of a store. The file `CURRENT` names the active generation, which is a subdirectory that holds
+/// the database files. A generation is only replaced as a whole, by renaming a new `CURRENT` into place.
 ///
-/// Clearing up after a crash never removes the generation that `CURRENT` names. If `CURRENT` is missing, no generation
-/// is guessed.
+/// Cleanup after a crash never removes the generation that `CURRENT` names. If `CURRENT` is missing, the store does not
+/// guess a generation.
 struct StoreDirectory: Sendable {
     let path: String
     let files: any StoreFiles
@@ -19,11 +19,11 @@ struct StoreDirectory: Sendable {
         self.files = files
         self.growth = DatabaseGrowth(files: files)
         try files.makeDirectory(path)
-        // A directory whose name is not on the disk goes with a power cut, and everything synced in it goes too.
+        // Sync the parent. Otherwise a power loss could drop the new directory, including all synced files in it.
         try files.syncDirectory(StoreDirectory.parent(of: path))
     }
 
-    /// Empty for the directory that relative paths begin in.
+    /// Returns the parent directory of `path`, or an empty string if that is the working directory.
     static func parent(of path: String) -> String {
         var bytes = Array(path.utf8)
         while bytes.count > 1, bytes.last == UInt8(ascii: "/") { bytes.removeLast() }
@@ -42,7 +42,7 @@ struct StoreDirectory: Sendable {
     func isIncomingName(_ name: String) -> Bool { name.hasPrefix(StoreDirectory.incomingPrefix) }
     var incomingStateSuffix: String { ".state" }
 
-    /// The snapshot that a state file of this name is about.
+    /// Returns the snapshot identifier in the name of a state file, or nil if `name` is not a state file.
     func incomingIdentifier(ofStateFile name: String) -> UInt64? {
         guard isIncomingName(name), name.hasSuffix(incomingStateSuffix) else { return nil }
         return UInt64(name.dropFirst(StoreDirectory.incomingPrefix.count).dropLast(incomingStateSuffix.count))
@@ -52,22 +52,22 @@ struct StoreDirectory: Sendable {
         path + "/" + StoreDirectory.outgoingPrefix + "\(index)-\(attempt)"
     }
 
-    /// The generation in use; nil for a directory that never had one.
+    /// Returns the number of the active generation, or nil if there is no `CURRENT` file.
     func current() throws(StoreError) -> UInt64? {
         guard try files.exists(currentPath) else { return nil }
         let what = "a generation number"
         let text = try CheckedLine.decode(try files.read(currentPath, bytesMax: 64), path: currentPath, what: what)
         guard let number = UInt64(text) else {
-            throw StoreError(doing: "read \(currentPath)", message: "does not hold \(what)")
+            throw StoreError(doing: "read \(currentPath)", message: "does not contain \(what)")
         }
         guard try files.exists(databasePath(number)) else {
             throw StoreError(
-                doing: "read \(currentPath)", message: "names \(databasePath(number)), which does not exist")
+                doing: "read \(currentPath)", message: "it refers to \(databasePath(number)), which does not exist")
         }
         return number
     }
 
-    /// The commit point of an install: before it the old generation counts, after it the new one.
+    /// Atomically makes a generation the active one. This is the commit point of a snapshot install.
     func setCurrent(_ number: UInt64) throws(StoreError) {
         try files.replace(currentPath, with: CheckedLine.encode("\(number)"), directory: path)
     }
@@ -79,15 +79,16 @@ struct StoreDirectory: Sendable {
         }
     }
 
-    /// A directory for the next generation, empty. Leftovers of a crashed attempt under its number are removed.
+    /// Creates an empty directory for a generation, removing anything that a crashed attempt left under the same
+    /// number.
     func makeGeneration(_ number: UInt64) throws(StoreError) {
         try files.removeDirectory(generationPath(number))
         try files.makeDirectory(generationPath(number))
         try files.syncDirectory(path)
     }
 
-    /// Removes what crashes left behind: other generations and half-made snapshots. What came in is another matter
-    /// (`removeStaleIncoming`).
+    /// Removes the leftovers of a crash: inactive generations and unfinished outgoing snapshots. Incoming snapshots are
+    /// handled by `removeStaleIncoming`.
     func removeLeftovers(keeping current: UInt64) throws(StoreError) {
         for number in try generations() where number != current {
             try files.removeDirectory(generationPath(number))
@@ -98,17 +99,17 @@ struct StoreDirectory: Sendable {
         }
     }
 
-    /// Whether `path` is a file that this directory hands out for snapshots.
+    /// Whether `candidate` is the path of an incoming or outgoing snapshot in this directory.
     func isSnapshotPath(_ candidate: String) -> Bool {
         candidate.hasPrefix(path + "/" + StoreDirectory.incomingPrefix)
             || candidate.hasPrefix(path + "/" + StoreDirectory.outgoingPrefix)
     }
 }
 
-/// A generation in use. Its files go when it was replaced and the last connection to it is closed.
+/// An open generation. Its files are deleted once it has been replaced and its last connection has closed.
 final class Generation: @unchecked Sendable {
-    // Sendable: `number` and `directory` never change; `isReplaced` is written once, by the apply lane, before it drops
-    // its reference, and read in deinit, which runs after every reference was dropped.
+    // Sendable: `number` and `directory` are immutable. `isReplaced` is written once, by the apply queue before it
+    // drops its reference, and is read only in deinit, after every reference has been dropped.
     let number: UInt64
     let directory: StoreDirectory
     private var isReplaced = false
@@ -127,7 +128,7 @@ final class Generation: @unchecked Sendable {
         do {
             try directory.removeGeneration(number)
         } catch {
-            // Only disk space: the next open removes it.
+            // A failure only wastes disk space. The next open removes the directory.
         }
     }
 }

@@ -1,15 +1,16 @@
 import CSQLite
 
-/// Why the store could not do what it was asked, in words for the operator.
+/// A failed store operation, described for the operator.
 ///
-/// An error must never carry the content of memories.
+/// An error must never include the content of memories.
 public struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// What was being done: "open …/state.db", "apply index 17".
+    /// The operation that failed, such as "open …/state.db" or "apply index 17".
     public var doing: String
     public var message: String
-    /// SQLite's extended result code; 0 when SQLite was not the one that refused.
+    /// SQLite's extended result code, or 0 if the error did not come from SQLite.
     public var sqliteCode: Int32
-    /// The disk had no room for a write. A failed sync never counts as that, because it may have lost something.
+    /// Whether a write failed because the disk is full. A failed sync never counts as this, because it may have lost
+    /// data.
     public var isWantOfRoom: Bool
 
     public init(doing: String, message: String, sqliteCode: Int32 = 0, isWantOfRoom: Bool = false) {
@@ -23,20 +24,20 @@ public struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
         sqliteCode == 0 ? "\(doing): \(message)" : "\(doing): \(message) (SQLite code \(sqliteCode))"
     }
 
-    /// What is on the disk is not what was written: no answer from this store can be trusted any more. A full-text
-    /// index that objects to a question is another matter.
+    /// Whether the database is corrupt on disk, so that no result from this store can be trusted. An error that FTS5
+    /// raises for a query (SQLITE_CORRUPT_VTAB) does not count.
     public var isDamage: Bool {
         if sqliteCode == StoreError.changedPage { return true }
         return [SQLITE_CORRUPT, SQLITE_NOTADB].contains(sqliteCode & 0xff) && sqliteCode != StoreError.virtualTable
     }
-    // SQLITE_IOERR_DATA, a page without its checksum, and SQLITE_CORRUPT_VTAB: macros with arithmetic, which are not
-    // imported.
+    // These are SQLITE_IOERR_DATA (a page checksum mismatch) and SQLITE_CORRUPT_VTAB. Swift does not import macros that
+    // contain arithmetic.
     static let changedPage = SQLITE_IOERR | 32 << 8
     private static let virtualTable = SQLITE_CORRUPT | 1 << 8
-    /// SQLITE_IOERR_SHMSIZE: the index of the write-ahead file could not grow.
+    /// SQLITE_IOERR_SHMSIZE: the WAL index (the `-shm` file) could not grow.
     private static let sharedMemorySize = SQLITE_IOERR | 19 << 8
 
-    /// The same error with the larger task in front.
+    /// Returns this error with the enclosing operation prefixed to `doing`.
     func within(_ outer: String) -> StoreError {
         StoreError(doing: "\(outer): \(doing)", message: message, sqliteCode: sqliteCode, isWantOfRoom: isWantOfRoom)
     }

@@ -1,12 +1,11 @@
-/// Looks a whole store over: is it sound, and is it the same as another.
+/// Whole-store verification: integrity checks, and digests for comparing stores.
 ///
-/// The examination changes no row. It reads every page, so it is for tests and for drills, not for the
-/// way of a request.
+/// These calls change no rows. They read every page, so they are for tests and drills, not for serving requests.
 extension MemoryStore {
-    /// What is wrong with the files: SQLite's own check of every page and index, FTS5's comparison of the text index with
-    /// the rows it was made from, text that belongs to no row, and whether what recall has in memory is what a start
-    /// would read. Apply lane only.
-    /// - Returns: nothing when all is well.
+    /// Checks the store's integrity. It runs SQLite's `integrity_check` and FTS5's `integrity-check`, looks for
+    /// orphaned and missing index entries, and compares the in-memory recall index with a freshly loaded one. Call it
+    /// only on the apply queue.
+    /// - Returns: a description of each problem found; empty if the store is intact.
     public func problems() throws(StoreError) -> [String] {
         try examine { database throws(StoreError) in
             var found: [String] = []
@@ -15,28 +14,29 @@ extension MemoryStore {
             defer { pages.reset() }
             while try pages.step() {
                 let line = pages.text(0)
-                // SQLite reports only that it could not get such a page.
+                // For a checksum mismatch SQLite only reports that it could not read the page, so use the more specific
+                // message.
                 if Database.changedPageCount > changedPages { return [Database.changedPageText] }
                 if !line.hasSameBytes(as: "ok") { found.append("integrity_check: \(line)") }
             }
-            // A damaged file may make the questions themselves fail, which is an answer.
+            // Corruption can make the check itself fail. That is reported as a problem, not thrown.
             do throws(StoreError) {
                 try database.execute("INSERT INTO memories_fts (memories_fts, rank) VALUES ('integrity-check', 1)")
             } catch {
-                found.append("the text index does not match the rows: \(error)")
+                found.append("the full-text index does not match the rows: \(error)")
             }
             let orphans = try database.integer(
                 "SELECT count(*) FROM memories_fts_docsize WHERE id NOT IN (SELECT row FROM memories)")
-            if orphans > 0 { found.append("the text index holds \(orphans) rows that do not exist") }
+            if orphans > 0 { found.append("the full-text index contains \(orphans) rows that do not exist") }
             let missing = try database.integer(
                 "SELECT count(*) FROM memories WHERE row NOT IN (SELECT id FROM memories_fts_docsize)")
-            if missing > 0 { found.append("the text index lacks \(missing) rows") }
+            if missing > 0 { found.append("the full-text index is missing \(missing) rows") }
             if database.hasModelTables {
                 let left = try database.integer(
                     "SELECT count(*) FROM passages WHERE row NOT IN (SELECT row FROM memories)")
                 if left > 0 { found.append("\(left) rows of passages belong to no memory") }
                 if try ModelStanding(database) != modelStanding() {
-                    found.append("the choice of the model in memory is not the stored one")
+                    found.append("the choice of the model in memory differs from the stored one")
                 }
             }
             let models = index.state.withLock { $0.models.filter { $0.loadedRow == nil }.map(\.model) }
@@ -48,8 +48,9 @@ extension MemoryStore {
         }
     }
 
-    /// SHA-256 over every row of every replicated table, in the order of their keys. Unlike the rolling digest it sees
-    /// what is there, not what was done, so it differs as soon as a row is lost, doubled or damaged. Apply lane only.
+    /// Returns the SHA-256 of every row of every replicated table, in key order. The rolling digest covers the changes
+    /// that were applied, whereas this covers the current content, so it detects a lost, duplicated or corrupted row.
+    /// Call it only on the apply queue.
     public func contentDigest() throws(StoreError) -> [UInt8] {
         let hash = try SHA256()
         try hash.begin()
@@ -57,8 +58,8 @@ extension MemoryStore {
         return try hash.finish()
     }
 
-    /// Every row of every replicated table as bytes: equal for equal stores, whatever their files look like. Apply lane
-    /// only.
+    /// Serializes every row of every replicated table. Stores with equal content give equal bytes, regardless of their
+    /// file layout. Call it only on the apply queue.
     public func logicalDump() throws(StoreError) -> [UInt8] {
         var dump: [UInt8] = []
         try eachRow { line throws(StoreError) in dump.append(contentsOf: line) }
@@ -70,7 +71,7 @@ extension MemoryStore {
             var line = ByteWriter(capacity: 4096)
             for table in try tables(of: database) {
                 guard let key = Table.keys[table] else {
-                    throw StoreError(doing: "read the whole store", message: "table \(table) is not one of this build")
+                    throw StoreError(doing: "read the whole store", message: "table \(table) is unknown to this build")
                 }
                 let rows = try database.statement("SELECT * FROM \(table) ORDER BY \(key)")
                 defer { rows.reset() }
@@ -84,7 +85,8 @@ extension MemoryStore {
         }
     }
 
-    /// All but those of the text index, which is derived, and whose shape depends on where batches begin and end.
+    /// Returns the names of all tables except those of the full-text index, which is derived data whose layout depends
+    /// on batch boundaries.
     private func tables(of database: Database) throws(StoreError) -> [String] {
         let statement = try database.statement(
             """

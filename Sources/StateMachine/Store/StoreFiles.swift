@@ -1,53 +1,59 @@
-/// The file system as the store sees it, beside what SQLite does through its own layer.
+/// The file operations that the store performs outside SQLite.
 ///
-/// With the protocol come a few compound operations, whose order of steps is what makes them durable. A store must be
-/// given an implementation and an SQLite file system that reach the same files.
+/// An extension adds compound operations whose durability depends on the order of their steps. An implementation and
+/// the SQLite VFS that it names must access the same files.
 public protocol StoreFiles: Sendable {
-    /// The name under which the SQLite file system (VFS) that reaches these files is registered; nil for SQLite's own.
+    /// The name of the registered SQLite VFS that accesses these files, or nil for SQLite's default.
     var sqliteFileSystem: String? { get }
-    /// Whether all work must happen on the calling thread, as on simulated files whose every operation has its place.
+    /// Whether all work must run on the calling thread. Simulated file systems need this to order operations
+    /// deterministically.
     var isSingleThreaded: Bool { get }
-    /// What the file system of `path` still has for this user; nil when it does not tell.
+    /// Returns the bytes available to this user on the file system of `path`, or nil if that is unknown.
     func freeBytes(_ path: String) -> UInt64?
-    /// Notes the sums that a closed database still lacks, where sums are kept.
+    /// Computes and stores the missing page checksums of a closed database, if this implementation keeps checksums.
     func takePageSums(_ path: String) throws(StoreError)
-    /// Why the page sums of this database could not be written the last time; nil when they were, or none are kept.
+    /// Returns why the last write of this database's page checksums failed, or nil if it succeeded or no checksums are
+    /// kept.
     func pageSumsProblem(_ path: String) -> String?
 
-    /// A directory that is there already is fine.
+    /// Creates a directory. It is not an error if the directory already exists.
     func makeDirectory(_ path: String) throws(StoreError)
-    /// The directory must be empty; one that is not there is fine.
+    /// Removes an empty directory. It is not an error if the directory does not exist.
     func removeEmptyDirectory(_ path: String) throws(StoreError)
     /// Names in a directory, sorted bytewise, without `.` and `..`.
     func names(in directory: String) throws(StoreError) -> [String]
-    /// Makes creations, renames and removals in the directory durable. An empty path is where relative paths begin.
+    /// Makes creations, renames and removals in the directory durable. An empty path means the working directory.
     func syncDirectory(_ path: String) throws(StoreError)
 
     func exists(_ path: String) throws(StoreError) -> Bool
     func size(_ path: String) throws(StoreError) -> UInt64
-    /// Makes the content of the file durable, whoever wrote it.
+    /// Makes the file's content durable, regardless of which descriptor wrote it.
     func syncFile(_ path: String) throws(StoreError)
-    /// Both names in directories that the caller syncs. Replaces `to` in one step.
+    /// Renames a file, atomically replacing `to`. The caller must sync both directories.
     func move(_ from: String, to: String) throws(StoreError)
-    /// A file that is not there is fine.
+    /// Removes a file. It is not an error if the file does not exist.
     func remove(_ path: String) throws(StoreError)
-    /// Exactly `count` bytes.
+    /// Reads exactly `count` bytes at `offset`, or throws.
     func readPiece(_ path: String, atBytes offset: UInt64, count: Int) throws(StoreError) -> [UInt8]
-    /// Offset 0 starts the file anew. Not synced.
+    /// Writes bytes at `offset` without syncing. Offset 0 truncates the file first.
     func writePiece(_ path: String, atBytes offset: UInt64, _ bytes: [UInt8]) throws(StoreError)
 }
 
 extension StoreFiles {
-    /// Throws want of room unless `bytes` more fit into `directory` and still leave the margin free.
+    /// Throws a disk-full error unless `bytes` more fit in `directory` with `marginBytes` left free.
     func requireRoom(_ bytes: UInt64, marginBytes: UInt64, in directory: String, doing: String) throws(StoreError) {
         guard let free = freeBytes(directory), free < marginBytes || free - marginBytes < bytes else { return }
         throw StoreError(
             doing: doing,
-            message: "the disk of \(directory) is too full: \(bytes) bytes are needed and \(marginBytes) have to stay "
-                + "free, but \(free) are free", isWantOfRoom: true)
+            message:
+                """
+                the disk of \(directory) is too full: \(bytes) bytes are needed and \(marginBytes) must stay free, but \
+                only \(free) are free
+                """,
+            isWantOfRoom: true)
     }
 
-    /// After return the file at `path` holds exactly `bytes`, also after power loss; before, what it held.
+    /// Atomically and durably replaces the content of a file. A power loss leaves either the old or the new content.
     func replace(_ path: String, with bytes: [UInt8], directory: String) throws(StoreError) {
         let temporary = path + ".tmp"
         try writePiece(temporary, atBytes: 0, bytes)
@@ -59,12 +65,12 @@ extension StoreFiles {
     func read(_ path: String, bytesMax: Int) throws(StoreError) -> [UInt8] {
         let size = try size(path)
         guard size <= UInt64(bytesMax) else {
-            throw StoreError(doing: "read \(path)", message: "longer than \(bytesMax) bytes")
+            throw StoreError(doing: "read \(path)", message: "the file is longer than \(bytesMax) bytes")
         }
         return try readPiece(path, atBytes: 0, count: Int(size))
     }
 
-    /// SHA-256 of a whole file, read in pieces.
+    /// Returns the SHA-256 of a file, which is read in chunks.
     func digest(_ path: String) throws(StoreError) -> [UInt8] {
         let hash = try SHA256()
         try hash.begin()

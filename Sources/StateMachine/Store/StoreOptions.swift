@@ -1,62 +1,65 @@
-/// What can be set about a store.
+/// The configuration of a store.
 ///
-/// An option that decides the content of replicated rows must not differ between nodes. So the `outcome…` values are
-/// written into the database when it is made, and checked at every open.
+/// Options that affect the content of replicated rows must be equal on all nodes. The `outcome…` values are therefore
+/// written to the database when it is created, and verified on every open.
 public struct StoreOptions: Hashable, Sendable {
-    /// Page cache of the applying connection, bytes. Holds the inner pages of the indexes between batches.
+    /// Page cache size of the write connection, in bytes. It keeps the interior index pages cached between batches.
     public var cacheBytes: Int = 64 << 20
-    /// Page cache of each reading connection, bytes.
+    /// Page cache size of each read connection, in bytes.
     public var readerCacheBytes: Int = 8 << 20
-    /// Reads that run at the same time; further ones wait.
+    /// Maximum number of concurrent reads. Further reads wait.
     public var readConnections: Int = 5
-    /// Large answers that may keep their state at the same time, each with a connection of its own.
+    /// Maximum number of concurrent pinned reads (streamed responses). Each has its own connection.
     public var pinnedReadsMax: Int = 64
-    /// A kept state is given up when the write-ahead file, which it keeps from being reused, grows beyond this.
+    /// Pinned reads are aborted when the WAL, which they prevent from being reused, grows beyond this size.
     public var pinnedWALBytesMax: Int64 = 256 << 20
-    /// Logged seconds for which the outcome under an idempotency key is kept. Equal on every node.
+    /// How long the outcome for an idempotency key is retained, in seconds of log time. Must be equal on all nodes.
     public var outcomeTTLSeconds: Int64 = 86_400
-    /// Outcomes kept at most; the oldest go first. Equal on every node.
+    /// Maximum number of retained outcomes; the oldest are evicted first. Must be equal on all nodes.
     public var outcomeRowsMax: Int64 = 100_000
-    /// Bytes of outcomes kept at most; the oldest go first. Equal on every node.
+    /// Maximum total size of retained outcomes; the oldest are evicted first. Must be equal on all nodes.
     public var outcomeBytesMax: Int64 = 256 << 20
-    /// `apply` itself has the write-ahead file moved into the database when about this many bytes were written since
-    /// the last `checkpoint`, so that the file stays bounded (by about four times this) whoever forgets to ask.
+    /// `apply` starts a checkpoint after about this many bytes have been written since the last one. This bounds the
+    /// WAL to about four times this size, even if `checkpoint` is never called.
     public var walCheckpointBytes: Int64 = 32 << 20
-    /// Entries that one transaction may answer before it is committed; 0 commits every batch. A reader that needs them
-    /// waits for that commit, which takes some 20 µs an entry.
+    /// Maximum number of entries acknowledged in one transaction before it is committed; 0 commits every batch. A
+    /// reader that needs those entries waits for the commit, which takes about 20 µs per entry.
     public var openEntriesMax = 512
-    /// Until a store has had more memories than this, each batch that writes one is committed. The look for similar titles
-    /// ranks by the text index there, so a lower number makes it miss the newest rows.
+    /// Every batch that writes a memory is committed immediately until the store has held more memories than this. In
+    /// such small stores the similar-title lookup uses only the full-text index, so a lower value makes it miss the
+    /// newest rows.
     public var eagerRowsMax = StoreReader.exactRowsMax
-    /// A quiet store merges its text index when a fifth of its memories were removed, and at least so many.
+    /// An idle store merges its full-text index once a fifth of its memories, and at least this many, have been
+    /// removed.
     public var tidyRowsMin: Int64 = 1_000
-    /// A quiet store writes its database anew when this share of it is free.
+    /// An idle store runs `VACUUM` when at least this fraction of the database file is free.
     public var compactionFreeShare = 0.5
-    /// For that, at least the lower number of bytes must be free, and at most the upper number in use: writes wait for the
-    /// copy, and it is made in memory.
+    /// `VACUUM` runs only if at least the lower bound of bytes is free and at most the upper bound is in use, because
+    /// it blocks writes and builds its copy in memory.
     public var compactionBytes: ClosedRange<Int64> = (16 << 20)...(128 << 20)
-    /// An incoming snapshot is made durable after every so many bytes; so much at most is sent again after a restart.
+    /// An incoming snapshot is synced each time this many bytes have arrived, so at most this much is resent after a
+    /// restart.
     public var incomingSyncBytes: UInt64 = 16 << 20
-    /// A snapshot is made or taken in only while it leaves this much of the disk free.
+    /// A snapshot is created or received only if it leaves this much disk space free.
     public var snapshotMarginBytes: UInt64 = 0
-    /// The file of vectors is written only if it leaves this much of the disk free.
+    /// The vector index file is written only if it leaves this much disk space free.
     public var vectorMarginBytes: Int {
         get { vectorKeeper.freeBytesMin }
         set { vectorKeeper.freeBytesMin = newValue }
     }
-    /// Whose vectors are kept in memory for recall; nil: none. What is replicated does not depend on it.
+    /// The model whose vectors are kept in memory for recall, or nil for none. It does not affect replicated state.
     public var vectorModel: VectorModel?
-    /// When they are linked, and written to their file.
+    /// Controls when vectors are linked into the HNSW graph and when the index is saved.
     var vectorKeeper = VectorKeeper.Options()
 
     public init() {}
 }
 
-/// A model whose vectors can be compared with each other.
+/// Identifies an embedding model. Only vectors of the same model can be compared.
 public struct VectorModel: Hashable, Sendable {
-    /// As it stands with each vector.
+    /// The model identifier that is stored with each vector.
     public var tag: String
-    /// Floats of one vector.
+    /// The number of components in a vector.
     public var dimension: Int
     public init(tag: String, dimension: Int) {
         self.tag = tag

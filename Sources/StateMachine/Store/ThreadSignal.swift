@@ -1,11 +1,11 @@
 import Glibc
 
-/// Wakes one thread when there is work, and tells it when to end.
+/// A condition variable that wakes a thread when there is work or when it should exit.
 ///
-/// Calls are counted, so that one that comes before the wait is not lost. The thread must not hold another lock while
-/// it waits.
+/// Notifications are counted, so one that arrives before the wait is not lost. The thread must not hold another lock
+/// while it waits.
 final class ThreadSignal: @unchecked Sendable {
-    // Sendable: `state` is read and written between lock and unlock alone; the pointers never change.
+    // Sendable: `state` is accessed only while the mutex is locked, and the pointers are immutable.
     private struct State {
         var count: UInt64 = 0
         var hasEnded = false
@@ -28,14 +28,14 @@ final class ThreadSignal: @unchecked Sendable {
         mutex.deallocate()
     }
 
-    /// Calls of `notify` so far.
+    /// The number of `notify` calls so far.
     var count: UInt64 { locked { $0.count } }
     var hasEnded: Bool { locked { $0.hasEnded } }
 
     func notify() { change { $0.count &+= 1 } }
     func end() { change { $0.hasEnded = true } }
 
-    /// Until there were more calls than `seen`, or the end.
+    /// Blocks until `count` exceeds `seen` or `end` is called.
     func wait(beyond seen: UInt64) {
         pthread_mutex_lock(mutex)
         while state.count == seen && !state.hasEnded { pthread_cond_wait(changed, mutex) }

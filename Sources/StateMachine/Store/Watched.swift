@@ -1,8 +1,8 @@
 import Synchronization
 
-/// A value that changes with what is applied, and who wants to know.
+/// A value derived from the applied state, with observers that are notified of its changes.
 ///
-/// Observers are called only when the value has changed, and never under its lock.
+/// An observer is called once on registration and then only when the value changes. It is never called under the lock.
 final class Watched<Value: Equatable & Sendable>: Sendable {
     typealias Observer = @Sendable (Value) -> Void
     private struct State {

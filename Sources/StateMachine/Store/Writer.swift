@@ -1,8 +1,8 @@
 import CSQLite
 
-/// The one connection that writes, and its transactions.
+/// The store's single write connection, with its transactions and checkpoints.
 ///
-/// A writer must not be used after a transaction has failed, because its counters would no longer be those of the
+/// A writer must not be used after a failed transaction, because its cached counters would no longer match the
 /// database.
 final class Writer {
     let generation: Generation
@@ -13,14 +13,14 @@ final class Writer {
     private var bytesWritten: Int64 = 0
     private var bytesWrittenAtMeasure: Int64 = 0
     private var workBytesAtBegin = 0
-    /// The last entry that is known to survive a power cut; 0 before the first checkpoint.
+    /// The index of the last entry known to survive a power loss; 0 before the first checkpoint.
     private(set) var durableIndex: UInt64 = 0
-    /// How much of the write-ahead file was in use at the last checkpoint, until somebody takes note of it.
+    /// The WAL size in use at the last checkpoint. The store resets it to nil once it has handled that checkpoint.
     var checkpointedWALBytes: Int64?
     private let background = BackgroundCheckpoint()
-    /// Why the write-ahead file could not be emptied at the last checkpoint.
+    /// Why the last checkpoint could not empty the WAL, or nil if there was no problem.
     private(set) var problem: String?
-    /// How often in a row readers were waited for in vain.
+    /// The number of consecutive times that waiting for readers timed out.
     private var vainWaitCount = 0
     var tidying = TidyProgress()
 
@@ -38,16 +38,18 @@ final class Writer {
         _ = try measure()
     }
 
-    /// Once this process has had the write lock, it keeps other programs from taking it.
+    /// Waits for the write lock, and throws if another program holds it. Once this process has acquired the lock, other
+    /// programs cannot take it.
     func waitForOtherWriters() throws(StoreError) {
         do { try database.execute("BEGIN IMMEDIATE; ROLLBACK") } catch {
             guard error.sqliteCode & 0xff == SQLITE_BUSY else { throw error }
             throw StoreError(
-                doing: "open \(database.path)", message: "another program is writing to it; end that and start again")
+                doing: "open \(database.path)",
+                message: "another program is writing to the database; stop that program and start again")
         }
     }
 
-    /// Publishes and returns the size that the database file has after a checkpoint.
+    /// Returns the size that the database file will have after a checkpoint, and records it in `DatabaseGrowth`.
     private func measure() throws(StoreError) -> UInt64 {
         let bytes = UInt64(try database.integer("PRAGMA page_count") * pageBytes)
         generation.directory.growth.expect(bytes: bytes, at: database.path)
@@ -55,20 +57,20 @@ final class Writer {
         return bytes
     }
 
-    /// A writer with the counters that the database has, to go on after a transaction that was rolled back.
+    /// Opens a new writer, with counters reloaded from the database, to continue after a rollback.
     func successor(options: StoreOptions) throws(StoreError) -> Writer {
         try background.wait()
         return try Writer(generation: generation, options: options)
     }
 
-    /// Some failures (full disk, I/O) end a transaction by themselves.
+    /// Whether a transaction is open. SQLite rolls back automatically after some errors (disk full, I/O).
     var isInTransaction: Bool { sqlite3_get_autocommit(database.handle) == 0 }
 
-    /// Whether the open transaction has written so much that a reader should not have to wait for more.
+    /// Whether the open transaction has grown large enough that it should be committed, to bound a reader's wait.
     var isTransactionLarge: Bool { context.workBytes - workBytesAtBegin >= checkpointBytes / 32 }
 
-    /// Applies entries in the open transaction, or in a new one, and leaves it open.
-    /// - Parameter decoded: the commands of the first entries, as far as the caller has decoded them.
+    /// Applies entries in the open transaction, beginning one if necessary, and leaves it open.
+    /// - Parameter decoded: the commands of the leading entries, if the caller has already decoded them.
     func apply(
         _ batch: [LogCommand], decoded: [CommandEnvelope] = [], mayEndEarly: Bool = false
     ) throws(StoreError) -> [[UInt8]] {
@@ -79,8 +81,8 @@ final class Writer {
         do {
             var outcomes: [[UInt8]] = []
             outcomes.reserveCapacity(batch.count)
-            for (place, entry) in batch.enumerated() {
-                outcomes.append(try context.apply(entry, decoded: place < decoded.count ? decoded[place] : nil))
+            for (offset, entry) in batch.enumerated() {
+                outcomes.append(try context.apply(entry, decoded: offset < decoded.count ? decoded[offset] : nil))
                 if mayEndEarly, context.workBytes - workBytesAtBegin >= checkpointBytes { break }
             }
             return outcomes
@@ -98,27 +100,29 @@ final class Writer {
             try rollback(after: error)
             throw error
         }
-        // Asking costs a read transaction, which a small write is spared.
+        // Measuring the database size costs a read transaction, so it is not done after every small write.
         bytesWritten += database.takePagesWritten() * pageBytes
         if bytesWritten - bytesWrittenAtMeasure >= checkpointBytes / 8 { _ = try measure() }
     }
 
-    /// Runs a statement that changes no row, as a transaction of its own.
+    /// Runs a maintenance statement that changes no rows, in its own transaction.
     func reorganize(_ sql: String) throws(StoreError) {
-        precondition(!isInTransaction, "a rollback would take answered entries along")
+        precondition(
+            !isInTransaction,
+            "maintenance must not run in an open transaction: a rollback would lose acknowledged entries")
         try background.wait()
         try database.execute(sql)
         bytesWritten += database.takePagesWritten() * pageBytes
         _ = try measure()
     }
 
-    /// Gives back the room of a write-ahead file that a checkpoint has emptied, unless a reader is in the way.
+    /// Truncates the WAL after a checkpoint to free its disk space, unless a reader is still using it.
     func truncateWriteAheadFile() throws(StoreError) {
         guard problem == nil else { return }
         sqlite3_busy_timeout(database.handle, 0)
         defer { sqlite3_busy_timeout(database.handle, Database.busyMilliseconds) }
         let code = sqlite3_wal_checkpoint_v2(database.handle, "main", SQLITE_CHECKPOINT_TRUNCATE, nil, nil)
-        // Unless it is synced, a power cut could bring back the beginning of the file, and with it older pages.
+        // Sync the truncation. Otherwise a power loss could restore the start of the WAL, and with it outdated pages.
         if code == SQLITE_OK { return try database.files.syncFile(database.path + "-wal") }
         guard code & 0xff == SQLITE_BUSY || code == SQLITE_FULL else {
             throw Database.error(database.handle, doing: "checkpoint \(database.path)")
@@ -136,8 +140,9 @@ final class Writer {
         }
     }
 
-    /// Most of the work happens on another thread while applies go on; here only what came in meanwhile. Twice the
-    /// allowance is the end of patience, so that the file stays bounded on any disk.
+    /// Starts or finishes a checkpoint if enough has been written. Most of the WAL is checkpointed in the background
+    /// while apply continues, and only the remainder synchronously. At twice `checkpointBytes` the checkpoint is
+    /// forced, so that the WAL stays bounded even on a slow disk.
     func checkpointIfDue() throws(StoreError) {
         if background.isFinished || bytesWritten >= 2 * checkpointBytes {
             try checkpoint()
@@ -146,10 +151,12 @@ final class Writer {
         }
     }
 
-    /// Syncs the write-ahead file, copies what no reader holds back into the database file and syncs that.
+    /// Syncs the WAL, copies every frame that no reader blocks into the database file, and syncs that file.
     func checkpoint() throws(StoreError) {
         try background.wait()
-        precondition(!isInTransaction, "a checkpoint would name entries that are not committed")
+        precondition(
+            !isInTransaction,
+            "a checkpoint must not run in an open transaction: it would report uncommitted entries as durable")
         var frames: Int32 = 0
         var moved: Int32 = 0
         var code = SQLITE_FULL
@@ -159,9 +166,9 @@ final class Writer {
         guard code == SQLITE_OK || code == SQLITE_FULL else {
             throw Database.error(database.handle, doing: "checkpoint \(database.path)")
         }
-        problem = code == SQLITE_FULL ? "\(database.path) waits for room to take in its write-ahead file" : nil
-        // With readers in the way SQLite may have copied, and then also synced, nothing. Frames in a synced write-ahead
-        // file are as durable as pages in the database. (That file carries no locks, so opening it beside SQLite is safe.)
+        problem = code == SQLITE_FULL ? "\(database.path) cannot be checkpointed until disk space is freed" : nil
+        // If readers block the checkpoint, SQLite may have copied and synced nothing. Frames in a synced WAL are as
+        // durable as pages in the database. (SQLite holds no locks on the WAL file, so opening it separately is safe.)
         if code == SQLITE_FULL || moved < frames { try database.files.syncFile(database.path + "-wal") }
         checkpointedWALBytes = code == SQLITE_FULL ? nil : Int64(frames) * pageBytes
         bytesWrittenAtMeasure = 0
@@ -169,28 +176,31 @@ final class Writer {
         durableIndex = context.meta.applied.index
     }
 
-    /// A checkpoint that cannot finish would only take the last room from the write-ahead file.
+    /// Whether the disk has enough space to finish a checkpoint. An incomplete one would only use up space that the WAL
+    /// needs.
     private func hasRoomToMove() throws(StoreError) -> Bool {
         let bytes = try measure()
         guard let free = database.files.freeBytes(database.path), free < bytes else { return true }
         return try database.files.size(database.path) + free >= bytes
     }
 
-    /// SQLite begins its write-ahead file anew only when no reader uses it, and reads that overlap never leave such a
-    /// moment. So once the file is twice its allowance, writing pauses until the reads under way have ended. New reads
-    /// are not held up.
+    /// Restarts the WAL from its beginning once it has reached twice `checkpointBytes`. SQLite can restart the WAL only
+    /// while no reader uses it, which never happens under overlapping reads. Writes therefore pause until the running
+    /// reads have ended. New reads are not blocked.
     /// - Parameters:
-    ///   - walBytes: what the checkpoint just before found in use.
-    ///   - isWorthWaiting: whether those in the way may be short reads.
+    ///   - walBytes: the WAL size in use at the preceding checkpoint.
+    ///   - isWorthWaiting: whether the blocking readers may be short reads.
     func restartWriteAheadFile(walBytes: Int64, isWorthWaiting: () -> Bool) throws(StoreError) {
         guard walBytes >= 2 * checkpointBytes else {
             vainWaitCount = 0
             return
         }
-        // The file shrinks with the next write, but a disk that it has filled lets none come.
+        // The next write would shrink the file, but no write can succeed if the file has filled the disk, so truncate
+        // it now.
         let isOversized = walBytes >= 3 * checkpointBytes
         let mode = isOversized ? SQLITE_CHECKPOINT_TRUNCATE : SQLITE_CHECKPOINT_RESTART
-        // A second at first. After a wait in vain the next is twice as long, and comes when the file has doubled.
+        // The first wait is up to one second. After a timeout, the next wait is twice as long and is postponed until
+        // the WAL has doubled.
         let isDue = walBytes >> vainWaitCount >= 2 * checkpointBytes
         var triesLeft = isDue ? 200 << min(vainWaitCount, 3) : 0
         defer { sqlite3_busy_timeout(database.handle, Database.busyMilliseconds) }
@@ -199,7 +209,8 @@ final class Writer {
         while code & 0xff == SQLITE_BUSY, isWaiting {
             isWaiting = triesLeft > 0 && isWorthWaiting()
             triesLeft -= 1
-            // One long try could wait for ever on a lock that newer readers have taken over.
+            // Use many short attempts, because one long attempt could wait forever on a lock that newer readers have
+            // taken over.
             sqlite3_busy_timeout(database.handle, isWaiting ? 5 : 0)
             code = sqlite3_wal_checkpoint_v2(database.handle, "main", mode, nil, nil)
         }
@@ -214,7 +225,10 @@ final class Writer {
         if isDue, triesLeft < 0 { vainWaitCount += 1 }
         if walBytes > 8 * checkpointBytes {
             problem =
-                "\(database.path)-wal has grown to \(walBytes) bytes: a snapshot or another program reads an old state"
+                """
+                \(database.path)-wal has grown to \(walBytes) bytes because a snapshot or another program is holding a \
+                read transaction open
+                """
         }
     }
 }

@@ -1,16 +1,17 @@
 import Synchronization
 
-/// Who may use the writing connection, and whether a reader has to have its transaction committed first.
+/// The lock on the write connection. It also tracks whether a reader must commit the open transaction first.
 ///
-/// The apply lane may answer entries and leave their transaction open. Other connections cannot see into it, so a
-/// reader that comes then commits it: by itself between two batches, or by asking the batch under way to end in a
-/// commit. A reader never waits for a checkpoint, because that begins only after the commit was announced here.
+/// The apply queue may acknowledge entries and leave their transaction open. Other connections cannot see those
+/// entries, so an arriving reader either commits the transaction itself between two batches, or asks the running batch
+/// to end with a commit. A reader never waits for a checkpoint, because a checkpoint starts only after the commit has
+/// been announced here.
 final class WriterTurn: Sendable {
     private struct State {
         var isTaken = false
-        /// The last entry whose outcome was given out.
+        /// The index of the last entry whose outcome was returned.
         var answeredIndex: UInt64
-        /// The last entry that other connections can see.
+        /// The index of the last entry that is visible to other connections.
         var committedIndex: UInt64
         var wasRead = false
     }
@@ -24,18 +25,18 @@ final class WriterTurn: Sendable {
 
     var committedIndex: UInt64 { state.withLock { $0.committedIndex } }
 
-    /// Whether entries were answered that other connections cannot see yet.
+    /// Whether there are acknowledged entries that other connections cannot see yet.
     var isBehind: Bool { state.withLock { $0.committedIndex < $0.answeredIndex } }
 
-    /// Runs `body` as the only user of the writing connection.
+    /// Runs `body` with exclusive access to the write connection.
     func take<Result, Failure>(_ body: () throws(Failure) -> Result) throws(Failure) -> Result {
         _ = wait(unlessCommitted: .max)
         defer { giveBack() }
         return try body()
     }
 
-    /// Notes that somebody reads.
-    /// - Returns: the index that has to be committed before that; nil when all that was answered can be seen.
+    /// Records that a read is starting.
+    /// - Returns: the index that must be committed before the read, or nil if all acknowledged entries are visible.
     func announceRead() -> UInt64? {
         state.withLock { state in
             state.wasRead = true
@@ -43,14 +44,14 @@ final class WriterTurn: Sendable {
         }
     }
 
-    /// Runs `commit` as the only user of the writing connection, unless somebody else commits `index` first.
+    /// Runs `commit` with exclusive access to the write connection, unless another thread commits `index` first.
     func take(unlessCommitted index: UInt64, _ commit: () throws(StoreError) -> Void) throws(StoreError) {
         guard wait(unlessCommitted: index) else { return }
         defer { giveBack() }
         try commit()
     }
 
-    /// Whether somebody has read since the last call. The next reader is then likely to come soon.
+    /// Returns whether there was a read since the previous call, in which case another one is likely to follow soon.
     func takeWasRead() -> Bool { state.withLock { exchange(&$0.wasRead, with: false) } }
 
     func noteAnswered(_ index: UInt64) { state.withLock { $0.answeredIndex = index } }
@@ -60,15 +61,16 @@ final class WriterTurn: Sendable {
         changed.notify()
     }
 
-    /// - Returns: whether the caller has the turn now.
+    /// Blocks until the lock is acquired or `index` is committed.
+    /// - Returns: whether the caller now holds the lock.
     private func wait(unlessCommitted index: UInt64) -> Bool {
         while true {
             let seen = changed.count
-            let hasTurn: Bool? = state.withLock { state in
+            let isAcquired: Bool? = state.withLock { state in
                 if state.committedIndex >= index { return false }
                 return exchange(&state.isTaken, with: true) ? nil : true
             }
-            if let hasTurn { return hasTurn }
+            if let isAcquired { return isAcquired }
             changed.wait(beyond: seen)
         }
     }

@@ -1,9 +1,10 @@
-/// A scored slot in one word, and the two containers that a walk needs.
+/// A search candidate: a slot and its score, packed into one 64-bit word.
 ///
-/// Comparing the packed words orders candidates by higher score and then by lower slot, so ties break the same way on
-/// every machine. The packing requires slots below 2^31.
+/// Comparing packed words orders candidates by higher score and then by lower slot, so ties break the same way on every
+/// machine. The packing requires slots below 2^31.
 struct Candidate {
-    /// Sortable score in the upper half; below it the slot, inverted, and in the last bit whether it was expanded.
+    /// The upper 32 bits are the order-preserving score, the next 31 are the inverted slot, and the last bit is the
+    /// expanded flag.
     let word: UInt64
 
     @inline(__always)
@@ -31,9 +32,9 @@ struct Candidate {
     var unexpanded: Candidate { Candidate(word: word & ~1) }
 }
 
-/// The best candidates so far, best first, at most `limit` of them.
+/// A sorted array of the best candidates so far, best first, with at most `limit` entries.
 struct CandidatePool {
-    // The memory belongs to the `SearchScratch` that made the pool; `limit` is never set beyond what is allocated.
+    // The `SearchScratch` that created the pool owns this memory. `limit` never exceeds the allocated capacity.
     let words: UnsafeMutablePointer<UInt64>
     let capacity: Int
     private(set) var count = 0
@@ -59,14 +60,14 @@ struct CandidatePool {
     @inline(__always)
     var isFull: Bool { count == limit }
 
-    /// What a candidate has to exceed to get in; 0 while there is room.
+    /// The word that a candidate must exceed to be inserted; 0 while the pool is not full.
     @inline(__always)
     var threshold: UInt64 { count == limit ? words[count &- 1] : 0 }
 
     @inline(__always)
     func markExpanded(_ index: Int) { words[index] |= 1 }
 
-    /// - Returns: where it went, or nil if it is not good enough.
+    /// - Returns: the index at which the candidate was inserted, or nil if it is below the threshold.
     @inline(__always)
     mutating func insert(_ candidate: Candidate) -> Int? {
         let word = candidate.word
@@ -86,7 +87,7 @@ struct CandidatePool {
         return low
     }
 
-    /// Makes the pool the start of another walk: every candidate is to be expanded again.
+    /// Clears all expanded flags, so that the pool can seed the search of another layer.
     mutating func forgetExpansions() {
         for index in 0..<count { words[index] &= ~1 }
     }
@@ -103,7 +104,7 @@ struct CandidatePool {
     mutating func keepFirst(_ kept: Int) { count = min(count, max(0, kept)) }
 }
 
-/// Candidates whose neighbours are still to be looked at: a binary heap, best on top.
+/// A binary max-heap of the candidates that have not been expanded yet.
 struct CandidateHeap {
     private var words: [UInt64] = []
 

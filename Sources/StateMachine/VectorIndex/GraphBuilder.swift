@@ -1,17 +1,17 @@
 import CVectorKernels
 
-/// Puts slots into the graph, one after another (Malkov and Yashunin, 2016): finds the nearest nodes of each layer,
-/// links the new node to a varied few of them, and them to it.
+/// Inserts slots into the HNSW graph (Malkov and Yashunin, 2016). In each layer it finds the nearest nodes, selects a
+/// diverse subset of them, and links them with the new node in both directions.
 ///
-/// Integer sums and the order of slots decide everything, so the same vectors in the same order make the same graph
-/// everywhere. Links have a single writer: only one thread may build for an index at a time.
+/// Construction depends only on integer scores and slot order, so the same vectors in the same order give the same
+/// graph on every machine. Links have a single writer: only one thread may build an index at a time.
 struct GraphBuilder {
     let storage: SlotStorage
     let kernels: VectorKernels
     let scratch: SearchScratch
 
-    /// Links `slot`, which nothing links to yet.
-    /// - Returns: the entry from now on.
+    /// Links a new slot into the graph.
+    /// - Returns: the graph's entry point after the insertion.
     func insert(slot: Int, entry: GraphEntry?) -> GraphEntry {
         let level = Int(storage.levels[slot])
         let own = GraphEntry(slot: UInt32(slot), level: level)
@@ -39,12 +39,13 @@ struct GraphBuilder {
         }
     }
 
-    /// Adds `slot` to a neighbour's list; if that is full, chooses anew among what it has and the slot.
+    /// Adds `slot` to a neighbour's link list. If the list is full, the links are selected again from its current ones
+    /// and `slot`.
     private func linkBack(_ neighbour: Int, to slot: UInt32, layer: Int) {
         let list = storage.list(neighbour, layer: layer)
         guard let base = list.baseAddress else { return }
         if let free = list.firstIndex(of: UInt32.max) {
-            // What follows is free too: the list ends there now.
+            // All later entries are free too, so the list now ends after this link.
             mneme_store_link(base + free, slot)
             return
         }
@@ -60,7 +61,7 @@ struct GraphBuilder {
         }
     }
 
-    /// Scores slots for a node and sorts them, best first.
+    /// Scores slots by their similarity to `node` and sorts them, best first.
     private func rank(
         _ slots: UnsafeMutableBufferPointer<UInt32>, for node: Int, into words: UnsafeMutableBufferPointer<UInt64>
     ) {
@@ -76,8 +77,8 @@ struct GraphBuilder {
         sorted.sort(by: >)
     }
 
-    /// Takes candidates, best first, that are nearer to the node than to any candidate taken before: so that links lead
-    /// in different directions.
+    /// HNSW's neighbour selection heuristic. It takes candidates best first, and skips any that is closer to an already
+    /// selected one than to the node, so that the links point in different directions.
     private func choose(
         from candidates: UnsafeBufferPointer<UInt64>, limit: Int, into chosen: UnsafeMutableBufferPointer<UInt32>
     ) -> Int {
@@ -96,7 +97,8 @@ struct GraphBuilder {
         return count
     }
 
-    /// Whether one of the chosen is nearer to the candidate, whose query form is in the scratch, than the node is.
+    /// Whether an already selected neighbour is closer to the candidate than the node is. The candidate's query form
+    /// must be in `scratch.otherQuery`.
     private func isCovered(
         _ candidate: Candidate, by chosen: UnsafeMutableBufferPointer<UInt32>, count: Int, querySum: Int32
     ) -> Bool {

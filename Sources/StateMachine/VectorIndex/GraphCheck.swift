@@ -1,7 +1,7 @@
-/// Whether a loaded graph can be walked: every link leads to a linked slot of that layer.
+/// Validates a loaded HNSW graph: every link must point to a linked slot that exists in that layer.
 ///
-/// Checksums detect damage; this check detects a file that was crafted or written by a buggy program. It reads only
-/// within the sections that the header declares.
+/// Checksums detect accidental corruption; this check detects a file that was crafted or written by a buggy program. It
+/// reads only within the sections that the header declares.
 struct GraphCheck {
     let header: VectorIndexFile.Header
     let storage: SlotStorage
@@ -12,40 +12,43 @@ struct GraphCheck {
         for slot in 0..<header.linked {
             for layer in 0...Int(storage.levels[slot]) { try checkList(slot, layer: layer) }
         }
-        // Appending counts on the lists of a slot that is not linked yet being empty.
+        // Insertion relies on unlinked slots having empty link lists.
         for slot in header.linked..<header.count {
             guard storage.list(slot, layer: 0).allSatisfy({ $0 == UInt32.max }) else {
-                throw .damaged("slot \(slot) has links and is not linked")
+                throw .damaged("slot \(slot) has links but is not part of the graph")
             }
         }
     }
 
     private func checkEntry() throws(VectorIndexError) {
         guard let entry = GraphEntry(word: header.entryWord) else {
-            guard header.linked == 0 else { throw .damaged("it has a graph and no entry to it") }
+            guard header.linked == 0 else { throw .damaged("the graph has no entry point") }
             return
         }
         guard Int(entry.slot) < header.linked, Int(storage.levels[Int(entry.slot)]) == entry.level else {
-            throw .damaged("the entry to the graph is not in it")
+            throw .damaged("the entry point is not a valid node of the graph")
         }
     }
 
-    /// Levels are those of the keys; the lists of upper layers lie one after another, in the order of slots.
+    /// Checks that each level matches the one derived from its key, and that the upper-layer lists are contiguous and
+    /// in slot order.
     private func checkLevels() throws(VectorIndexError) {
         var lists = 0
         for slot in 0..<header.count {
             let level = SlotStorage.level(key: storage.keys[slot], links: header.parameters.links)
             guard Int(storage.levels[slot]) == level, storage.tombstones[slot] <= 1 else {
-                throw .damaged("slot \(slot) has a level or a tombstone that cannot be")
+                throw .damaged("slot \(slot) has an invalid level or tombstone")
             }
             guard level > 0, slot < header.linked else { continue }
             guard Int(storage.upperStarts[slot]) == lists else {
-                throw .damaged("slot \(slot) has its upper links in the wrong place")
+                throw .damaged("slot \(slot) has a wrong offset for its upper-layer links")
             }
             lists += level
             guard lists <= header.upperLists else { break }
         }
-        guard lists == header.upperLists else { throw .damaged("the upper links are too few or too many") }
+        guard lists == header.upperLists else {
+            throw .damaged("the number of upper-layer link lists does not match the header")
+        }
     }
 
     private func checkList(_ slot: Int, layer: Int) throws(VectorIndexError) {
@@ -56,7 +59,7 @@ struct GraphCheck {
                 continue
             }
             guard !hasEnded, Int(link) < header.linked, Int(storage.levels[Int(link)]) >= layer else {
-                throw .damaged("a link of slot \(slot) leads nowhere")
+                throw .damaged("slot \(slot) has an invalid link")
             }
         }
     }

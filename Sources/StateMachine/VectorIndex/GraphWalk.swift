@@ -1,9 +1,9 @@
 import CVectorKernels
 
-/// Walks through the graph: from somewhere to the nodes nearest to a query.
+/// Searches the HNSW graph for the nodes nearest to a query.
 ///
-/// A walk borrows its storage and scratch memory. It must not touch a slot at or beyond `limit`, the number of linked
-/// slots acquired before it began, because only the slots below are known to be complete.
+/// A search borrows its storage and scratch memory. It must not access a slot at or beyond `limit`, the linked count
+/// that was loaded before it began, because only the slots below that are known to be fully written.
 struct GraphWalk {
     let storage: SlotStorage
     let kernels: VectorKernels
@@ -19,11 +19,13 @@ struct GraphWalk {
         return result
     }
 
-    /// Descends greedily from the entry to just above `layer`, ending each layer at a node with no nearer neighbour.
+    /// Descends greedily from the entry point to the layer above `layer`. In each layer it stops at a node that has no
+    /// closer neighbour.
     func descend(from entry: GraphEntry, to layer: Int) -> Candidate {
         var nearest = Candidate(score: score(entry.slot), slot: entry.slot)
         guard entry.level > layer else { return nearest }
-        // One walk for all of these layers: what was met above and not taken is not nearer here either.
+        // These layers share one visited set, because a node that was rejected in a higher layer is no closer in a
+        // lower one.
         scratch.beginWalk(slots: limit)
         scratch.stamps[Int(entry.slot)] = scratch.epoch
         for upper in stride(from: entry.level, to: layer, by: -1) {
@@ -43,7 +45,7 @@ struct GraphWalk {
         return nearest
     }
 
-    /// Gathers the neighbours not met yet and begins to fetch them.
+    /// Collects a node's unvisited neighbours and prefetches their codes.
     @inline(__always)
     func gather(_ slot: UInt32, layer: Int, into found: UnsafeMutablePointer<UInt32>) -> Int {
         let list = storage.list(Int(slot), layer: layer)
@@ -52,7 +54,7 @@ struct GraphWalk {
             storage.codes, storage.dimension, storage.dimension, found)
     }
 
-    /// Gathers the neighbours not met yet and scores them.
+    /// Collects a node's unvisited neighbours and scores them.
     @inline(__always)
     func expand(_ slot: UInt32, layer: Int) -> Int {
         let dimension = storage.dimension
@@ -62,11 +64,12 @@ struct GraphWalk {
         return count
     }
 
-    /// Fills `pool` with the nodes of a layer nearest to the query, starting from what is in it.
+    /// Fills `pool` with the nodes of a layer that are nearest to the query, starting from the pool's current
+    /// candidates.
     ///
-    /// The neighbours of one candidate are scored while those of the next are fetched from memory, which takes as long:
-    /// so a candidate is chosen before the scores of its predecessor's neighbours are known. Nothing is lost by that,
-    /// since every candidate that stays in the pool is expanded in the end.
+    /// One candidate's neighbours are scored while the next candidate's are prefetched, which takes about as long. The
+    /// next candidate is therefore chosen before the previous scores are known. This does not reduce recall, because
+    /// every candidate that stays in the pool is eventually expanded.
     func search(layer: Int, pool: inout CandidatePool) {
         scratch.beginWalk(slots: limit)
         for index in 0..<pool.count { scratch.stamps[Int(pool[index].slot)] = scratch.epoch }
@@ -101,9 +104,9 @@ struct GraphWalk {
         }
     }
 
-    /// The same in layer 0, where only slots that `passes` allows get into the pool; the others are walked through.
-    /// - Parameter scoresMax: gives up beyond this many scored slots.
-    /// - Returns: whether the walk came to its end.
+    /// Searches layer 0, adding only slots accepted by `passes` to the pool. Other slots are still traversed.
+    /// - Parameter scoresMax: the search is aborted after scoring more than this many slots.
+    /// - Returns: whether the search completed.
     func searchFiltered(
         from start: Candidate, pool: inout CandidatePool, scoresMax: Int, passes: (Int) -> Bool
     ) -> Bool {
@@ -129,7 +132,7 @@ struct GraphWalk {
     }
 }
 
-/// Where walks begin.
+/// The entry point of the HNSW graph, where every search starts.
 struct GraphEntry: Equatable {
     let slot: UInt32
     let level: Int
@@ -141,7 +144,7 @@ struct GraphEntry: Equatable {
 
     static let noneWord = UInt64.max
 
-    /// One word, so that readers get both parts of one entry.
+    /// Unpacks an entry point. It is stored as one word, so that readers load the slot and level atomically.
     init?(word: UInt64) {
         guard word != Self.noneWord else { return nil }
         slot = UInt32(truncatingIfNeeded: word)

@@ -1,11 +1,11 @@
 import Glibc
 
-/// State that one thread at a time may touch.
+/// A value protected by a mutex.
 ///
-/// This uses the C library's mutex, because the thread sanitizer cannot see the futex in `Synchronization.Mutex` and
+/// This uses a pthread mutex, because the thread sanitizer does not recognize the futex in `Synchronization.Mutex` and
 /// would report every use. The state must not escape from `withLock`.
 final class Guarded<State>: @unchecked Sendable {
-    // Sendable: `state` is read and written between `lock` and `unlock` alone; `mutex` never changes.
+    // Sendable: `state` is accessed only while the mutex is locked, and `mutex` is immutable.
     private let mutex: UnsafeMutablePointer<pthread_mutex_t>
     private var state: State
 

@@ -1,13 +1,15 @@
 import CVectorKernels
 
-/// Quantises single-precision vectors to one byte per component.
+/// Quantizes single-precision vectors to one byte per component.
 ///
-/// Stored vectors share one scale, which depends on the dimension alone: five times the root mean square of a unit
-/// vector's components is the largest value that a byte holds. Measured on MiniLM vectors it ranks like a scale per
-/// vector once the best few are ranked again in single precision, and needs no second read next to the code.
-/// Multiplication and rounding are those of IEEE 754: the codes, and so the graph, are the same on every machine. A
-/// query takes the scale that suits it: its sums are compared with one another only. Index files store these codes, so
-/// any change to the rule needs a new `ruleVersion`.
+/// All stored vectors share one scale, which depends only on the dimension: the largest representable value is five
+/// times the root mean square of a unit vector's components. On MiniLM vectors this was measured to rank as well as a
+/// per-vector scale once the top results are rescored in single precision, and it avoids loading a scale with each
+/// code.
+///
+/// Multiplication and rounding follow IEEE 754, so the codes, and therefore the graph, are identical on every machine.
+/// Each query uses its own scale, because its scores are compared only with each other. Index files store the codes, so
+/// any change to this scheme needs a new `ruleVersion`.
 struct Quantizer: Sendable {
     static let ruleVersion: UInt32 = 1
     static let unitTolerance: Float = 0.01
@@ -20,14 +22,14 @@ struct Quantizer: Sendable {
         scale = 127.0 / 5.0 * Float(dimension).squareRoot()
     }
 
-    /// - Throws: if the vector is not one of unit length in this dimension.
+    /// - Throws: if the vector has the wrong dimension or is not of unit length.
     func check(_ vector: UnsafeBufferPointer<Float>) throws(VectorIndexError) {
         guard vector.count == dimension else { throw .vector("has \(vector.count) components, not \(dimension)") }
         var squares: Float = 0
         for component in vector { squares += component * component }
-        // Not a number fails every comparison.
+        // A NaN fails both comparisons, so it is rejected too.
         guard squares > 1 - 2 * Self.unitTolerance, squares < 1 + 2 * Self.unitTolerance else {
-            throw .vector("is not of unit length (its square is \(squares))")
+            throw .vector("is not of unit length (its squared length is \(squares))")
         }
     }
 
@@ -35,12 +37,13 @@ struct Quantizer: Sendable {
         mneme_quantize(vector, scale, dimension, code)
     }
 
-    /// - Returns: its scale.
+    /// Quantizes a query so that its largest component uses the full range.
+    /// - Returns: the scale that was applied.
     func encodeQuery(_ vector: UnsafeBufferPointer<Float>, code: UnsafeMutablePointer<UInt8>) -> Float {
         guard let base = vector.baseAddress else { return 1 }
         var largest: Float = 0
         for component in vector { largest = max(largest, abs(component)) }
-        // A unit vector has a component of at least 1/64: no division by almost nothing.
+        // A unit vector has a component of at least 1/64, so the divisor is never close to zero.
         let scale = 127 / max(largest, 0.001)
         mneme_quantize(base, scale, dimension, code)
         return scale

@@ -1,15 +1,15 @@
 import Glibc
 
-/// A range of addresses that memory grows into without ever moving.
+/// A reserved range of virtual addresses that can grow without moving.
 ///
-/// All addresses are reserved at the start, which costs none of the machine's memory; pages become usable a chunk at a
-/// time. So a pointer into the range stays good while other threads grow it. Only the first `usableBytes` may be
-/// accessed. The mapping is released at deinit.
+/// The whole range is reserved up front, which uses no physical memory, and is made accessible one chunk at a time.
+/// Pointers into it therefore stay valid while other threads grow it. Only the first `usableBytes` may be accessed. The
+/// mapping is released in deinit.
 final class ReservedMemory: @unchecked Sendable {
-    // Sendable: `base` and `reservedBytes` never change. `usableBytes` is read and written by `grow` and `map` alone,
-    // which the owner of the index's registry lock (or, for the upper links, of its linker lock) calls.
+    // Sendable: `base` and `reservedBytes` are immutable. Only `grow` and `map` access `usableBytes`, and their caller
+    // holds the index's registry lock (or its linker lock, for the upper links).
 
-    /// A chunk is the size of a huge page, which spares walks most of their address translations.
+    /// A chunk is the size of a huge page, which avoids most TLB misses during searches.
     static let chunkBytes = 2 << 20
 
     let base: UnsafeMutableRawPointer
@@ -24,7 +24,7 @@ final class ReservedMemory: @unchecked Sendable {
         mappingBytes = reservedBytes + chunk
         let flags = MAP_PRIVATE | MAP_ANONYMOUS | Self.noReserve
         guard let mapping = mmap(nil, mappingBytes, PROT_NONE, flags, -1, 0), mapping != MAP_FAILED else {
-            throw .system("reserve \(mappingBytes) bytes of addresses: \(String(cString: strerror(errno)))")
+            throw .system("reserve \(mappingBytes) bytes of address space: \(String(cString: strerror(errno)))")
         }
         self.mapping = mapping
         let misaligned = Int(bitPattern: mapping) % chunk
@@ -33,25 +33,27 @@ final class ReservedMemory: @unchecked Sendable {
 
     deinit { munmap(mapping, mappingBytes) }
 
-    /// Makes at least the first `bytes` usable; new ones are zero.
+    /// Makes at least the first `bytes` accessible. New memory is zeroed.
     func grow(to bytes: Int) throws(VectorIndexError) {
         guard bytes > usableBytes else { return }
-        guard bytes <= reservedBytes else { throw .system("the addresses reserved for it are used up") }
+        guard bytes <= reservedBytes else { throw .system("the reserved address space is exhausted") }
         let chunk = Self.chunkBytes
         let wanted = (bytes + chunk - 1) / chunk * chunk
         guard mprotect(base + usableBytes, wanted - usableBytes, PROT_READ | PROT_WRITE) == 0 else {
-            throw .system("take \(wanted - usableBytes) bytes of memory: \(String(cString: strerror(errno)))")
+            throw .system("allocate \(wanted - usableBytes) bytes of memory: \(String(cString: strerror(errno)))")
         }
-        // A wish: where the system has no large pages to give, small ones do. Not for the first chunk: what is small
-        // should stay small.
+        // Huge pages are only advisory, so failure is ignored. The first chunk is excluded, so that small indexes stay
+        // small.
         let first = max(usableBytes, chunk)
         if wanted > first { _ = madvise(base + first, wanted - first, Self.largePagesAdvice) }
         usableBytes = wanted
     }
 
-    /// Puts pages of a file at the start of a range that nothing uses yet. Writes stay private to this process.
+    /// Maps part of a file at the start of this range, which must still be unused. Writes are private to this process.
     func map(_ descriptor: Int32, atBytes offset: Int, count: Int) throws(VectorIndexError) {
-        guard usableBytes == 0, count <= reservedBytes else { throw .system("the file does not fit its addresses") }
+        guard usableBytes == 0, count <= reservedBytes else {
+            throw .system("the file does not fit in the reserved address space")
+        }
         guard count > 0 else { return }
         try grow(to: count)
         let mapped = mmap(
@@ -61,7 +63,7 @@ final class ReservedMemory: @unchecked Sendable {
         }
     }
 
-    /// MADV_HUGEPAGE, which not every C library module shows.
+    /// MADV_HUGEPAGE, which not every C library module exports.
     private static let largePagesAdvice: Int32 = 14
 
     private static var noReserve: Int32 {

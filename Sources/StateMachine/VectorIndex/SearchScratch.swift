@@ -1,10 +1,10 @@
-/// What one search or one insertion works with, kept for the next.
+/// Working buffers for one search or insertion, reused between operations.
 ///
 /// The buffers are not locked, so only one thread may use them at a time.
 final class SearchScratch {
     static let blockSlots = 256
 
-    /// A slot was met in the present walk if its stamp is `epoch`.
+    /// The visited set: a slot has been visited in the current search if its stamp equals `epoch`.
     private(set) var stamps: UnsafeMutablePointer<UInt8>
     private var stampsCount: Int
     private(set) var epoch: UInt8 = 0
@@ -13,7 +13,7 @@ final class SearchScratch {
     let scores: UnsafeMutablePointer<Int32>
     let query: UnsafeMutablePointer<Int8>
     var querySum: Int32 = 0
-    /// What a unit was multiplied by in the query.
+    /// The quantization scale of the query.
     var queryScale: Float = 1
     let code: UnsafeMutablePointer<UInt8>
     /// A second query form, for comparing stored codes with one another.
@@ -45,13 +45,13 @@ final class SearchScratch {
         best.deallocate()
     }
 
-    /// By how much a score from codes is off at most, in almost all cases: five standard deviations of the rounding of
-    /// both unit vectors, each component by a uniform error of up to half a step.
+    /// Returns a bound on the error of a quantized score that holds in almost all cases. It is five standard deviations
+    /// of the rounding error of both unit vectors, assuming a uniform error of up to half a step per component.
     func roundingError(codeScale: Float) -> Float {
         5 * (1.0 / 12).squareRoot() * (1 / (codeScale * codeScale) + 1 / (queryScale * queryScale)).squareRoot()
     }
 
-    /// No slot below `slots` counts as met from now on.
+    /// Marks all slots below `slots` as unvisited.
     func beginWalk(slots: Int) {
         if slots > stampsCount {
             stamps.deallocate()
@@ -67,13 +67,13 @@ final class SearchScratch {
         epoch += 1
     }
 
-    /// An empty pool that keeps `limit` candidates.
+    /// Returns the emptied search pool, limited to `limit` candidates.
     func emptyPool(limit: Int) -> CandidatePool {
         Self.prepare(&pool, limit: limit)
         return pool
     }
 
-    /// An empty pool next to the other one.
+    /// Returns the emptied result pool, which has separate memory from the search pool.
     func emptyBest(limit: Int) -> CandidatePool {
         Self.prepare(&best, limit: limit)
         return best
@@ -88,7 +88,7 @@ final class SearchScratch {
     }
 }
 
-/// Scratches not in use: each is either here or with the one thread that took it out.
+/// A pool of idle scratch buffers. Each is either in the pool or owned by the one thread that took it.
 final class ScratchStore: Sendable {
     private static let keptMax = 16
     private let idle = Guarded<[SearchScratch]>([])

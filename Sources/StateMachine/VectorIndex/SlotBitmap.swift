@@ -1,4 +1,4 @@
-/// A set of slots, one bit each: which vectors a search may return.
+/// A bit set of slots, used to restrict which vectors a search may return.
 ///
 /// A slot beyond the end of the bitmap counts as absent; looking it up does not grow the bitmap.
 public struct SlotBitmap: Sendable, Equatable {
@@ -6,7 +6,7 @@ public struct SlotBitmap: Sendable, Equatable {
 
     public init() { words = [] }
 
-    /// - Parameter slots: room for this many; inserting beyond makes more.
+    /// - Parameter slots: the initial capacity. Inserting a higher slot grows the bitmap.
     public init(slots: Int) { words = [UInt64](repeating: 0, count: (max(0, slots) + 63) / 64) }
 
     public init(words: [UInt64]) { self.words = words }

@@ -1,19 +1,18 @@
 import CVectorKernels
 
-/// The memory of an index: what each slot holds, in ranges that grow in place.
+/// The per-slot arrays of an index, in memory ranges that grow in place.
 ///
-/// Searches read without a lock, so a slot's bytes are never moved or freed while the index lives.
-///
-/// Who writes what, which is why no reader needs a lock:
-/// - `append` (under the registry's lock) writes the code, vector, key, level, tombstone and emptied links of a slot
-///   *before* the index's `count` is stored with release order past it. A reader acquires `count` first and touches
-///   only slots below it, so it sees them complete; they do not change afterwards, but for the two below.
-/// - A tombstone goes from 0 to 1 once, atomically.
-/// - Links (under the linker's lock) change word by word, atomically, forever. Every word that was ever stored is the
-///   end mark or a slot that was complete by then. A reader that meets a half-rewritten list reads a mixture of the old
-///   and the new one: it may miss a link or meet one twice, never a wrong one.
+/// Searches read without a lock, so a slot's bytes are never moved or freed while the index exists. These rules make
+/// lock-free reads safe:
+/// - `append` (under the registry lock) writes a slot's code, vector, key, level, tombstone and empty links *before* it
+///   stores the index's new `count` with release ordering. A reader loads `count` with acquire ordering and accesses
+///   only lower slots, so it sees them fully written. Only tombstones and links change afterwards.
+/// - A tombstone changes from 0 to 1 once, atomically.
+/// - Links (under the linker lock) can change at any time, one atomic word at a time. Every stored word is either the
+///   end marker or a slot that was already fully written. A reader of a half-rewritten list sees a mix of old and new
+///   links: it may miss a link or see one twice, but never sees an invalid one.
 final class SlotStorage: @unchecked Sendable {
-    // Sendable: the stored properties never change; what they point to is governed by the rules above.
+    // Sendable: the stored properties are immutable, and the memory that they point to follows the rules above.
 
     let parameters: VectorIndexParameters
     let quantizer: Quantizer
@@ -32,7 +31,8 @@ final class SlotStorage: @unchecked Sendable {
     let keys: UnsafeMutablePointer<Int64>
     let levels: UnsafeMutablePointer<UInt8>
     let tombstones: UnsafeMutablePointer<UInt8>
-    /// Where each slot's upper-layer lists begin, if it has any. The unit is lists, and layer 1 comes first.
+    /// The index of each slot's first upper-layer list (layer 1), counted in lists. It is valid only for slots above
+    /// layer 0.
     let upperStarts: UnsafeMutablePointer<UInt32>
     let upperLinks: UnsafeMutablePointer<UInt32>
 
@@ -50,7 +50,8 @@ final class SlotStorage: @unchecked Sendable {
         levelMemory = try ReservedMemory(bytes: slots)
         tombstoneMemory = try ReservedMemory(bytes: slots)
         upperStartMemory = try ReservedMemory(bytes: slots * 4)
-        // Twice what is expected of two links a node, where half the nodes have a list; with more links far fewer do.
+        // Reserve two lists per slot. That is twice the expected number for `links` = 2, and larger values need far
+        // fewer.
         upperLinkMemory = try ReservedMemory(bytes: (slots * 2 + 64) * parameters.links * 4)
         codes = codeMemory.base.assumingMemoryBound(to: UInt8.self)
         links = linkMemory.base.assumingMemoryBound(to: UInt32.self)
@@ -88,7 +89,7 @@ final class SlotStorage: @unchecked Sendable {
     func vector(_ slot: Int) -> UnsafeMutablePointer<Float> { vectors + slot &* dimension }
     func isRemoved(_ slot: Int) -> Bool { mneme_load_flag(tombstones + slot) != 0 }
 
-    /// The links of a slot in a layer, and how many there is room for.
+    /// Returns a slot's link list in a layer at its full capacity. Unused entries are `UInt32.max`.
     func list(_ slot: Int, layer: Int) -> UnsafeMutableBufferPointer<UInt32> {
         if layer == 0 {
             return UnsafeMutableBufferPointer(start: links + slot &* parameters.baseLinks, count: parameters.baseLinks)
@@ -97,7 +98,7 @@ final class SlotStorage: @unchecked Sendable {
         return UnsafeMutableBufferPointer(start: upperLinks + start, count: parameters.links)
     }
 
-    /// Replaces a list while others may read it.
+    /// Overwrites a link list with atomic stores, because searches may be reading it.
     func store(_ slots: UnsafeBufferPointer<UInt32>, in list: UnsafeMutableBufferPointer<UInt32>) {
         guard let base = list.baseAddress else { return }
         for index in 0..<list.count {
@@ -106,9 +107,11 @@ final class SlotStorage: @unchecked Sendable {
         }
     }
 
-    /// The layer of a key's node: drawn from the key, the same wherever and whenever it is inserted.
+    /// Returns the top HNSW layer for a key. It is derived from a hash of the key, so it is the same on every node and
+    /// in every run.
     static func level(key: Int64, links: Int) -> Int {
-        // The finisher of SplitMix64 (Steele, Lea, Flood 2014): every bit of the key reaches every bit of the result.
+        // The SplitMix64 finalizer (Steele, Lea, Flood 2014), in which every bit of the key affects every bit of the
+        // result.
         var mixed = UInt64(bitPattern: key) &+ 0x9E37_79B9_7F4A_7C15
         mixed = (mixed ^ (mixed >> 30)) &* 0xBF58_476D_1CE4_E5B9
         mixed = (mixed ^ (mixed >> 27)) &* 0x94D0_49BB_1331_11EB

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// A number that says whether two graphs are the same.
+/// A hash for checking whether two graphs are identical.
 ///
 /// The hash depends only on links and codes, so it can be compared between machines.
 extension VectorIndex {

@@ -1,18 +1,18 @@
-// What was appended after a search began.
+// Handles slots that were appended after a search began.
 //
-// A search looks at these slots just before it returns. Otherwise it could miss a key whose vector was replaced:
+// A search scans these slots just before it returns. Otherwise it could miss a key whose vector was replaced:
 //
-// 1. A search begins; it will look at the slots below `first`.
-// 2. The vector of a key is replaced: slot `first` is published, then the old slot is marked removed.
-// 3. The search comes to the old slot and leaves it out.
-// 4. Here it finds that slots were published, and takes the new one. A slot that is seen here as removed was replaced
-//    by one that was published before, so looking until nothing more was published finds the last of them.
+// 1. A search begins, covering the slots below `first`.
+// 2. A key's vector is replaced: slot `first` is published, then the old slot is marked as removed.
+// 3. The search reaches the old slot and skips it.
+// 4. The final scan finds the new slot. A replacement is always published before the old slot is
+//    removed, so rescanning until no new slots appear finds the latest one.
 
 import Synchronization
 
-/// Slots beyond a bitmap.
+/// A filter for the slots that were appended after a `SlotBitmap` was built.
 public struct SlotsAfter {
-    /// How many slots there were before the bitmap was made.
+    /// The index's slot count when the bitmap was built.
     public let first: Int
     /// Whether a key whose vector is in a later slot may be returned.
     public let passes: (Int64) -> Bool
@@ -38,7 +38,7 @@ extension VectorIndex {
             next = last
             last = count.load(ordering: .acquiring)
         }
-        // If a key is there twice, its later slot wins.
+        // If a key appears twice, its later slot wins.
         var latest: [Int64: Int] = [:]
         for match in matches { latest[match.key] = max(latest[match.key] ?? 0, match.slot) }
         matches.removeAll { latest[$0.key] != $0.slot }

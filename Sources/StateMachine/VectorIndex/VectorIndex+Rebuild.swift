@@ -1,24 +1,25 @@
-// Getting rid of removed vectors: a compact copy is made while this index goes on serving.
+// Reclaims the slots of removed vectors by building a compact copy while the index keeps serving.
 //
-// Copying does not block this index. What changes in the meantime is carried over before the copy takes its place.
+// Copying does not block the index. Changes made in the meantime are carried over before the copy replaces it.
 
 import CVectorKernels
 import Synchronization
 
-/// A compact copy in the making.
+/// A compact copy of an index that is still being built.
 public struct VectorIndexRebuild: Sendable {
     public let index: VectorIndex
     let source: VectorIndex
-    /// Slots of the source that the copy knows about.
+    /// The number of source slots processed so far.
     var copied: Int
     /// Maps each slot of the copy to the slot of the source that it was taken from.
     var sources: [UInt32] = []
 
+    /// The completed copy, and the changes that `finish` made to it.
     public struct Finished: Sendable {
         public let index: VectorIndex
-        /// Keys that were in the copy when `finish` began, and are in it no more.
+        /// The keys that `finish` removed from the copy.
         public let removed: [Int64]
-        /// From this slot on the copy holds what it got during `finish`.
+        /// The first slot that `finish` appended to the copy.
         public let firstNewSlot: Int
     }
 }
@@ -27,18 +28,18 @@ extension VectorIndex {
     static let removedShareMax = 0.25
     static let removedIgnored = 1_000
 
-    /// Whether so many slots hold removed vectors that walks suffer and memory is wasted.
+    /// Whether removed vectors occupy enough slots to slow down searches and waste memory.
     public var needsRebuild: Bool {
         let removed = removedCount.load(ordering: .acquiring)
         let isFull = slotCount > parameters.slotsMax / 10 * 9 && removed > parameters.slotsMax / 10
         return isFull || removed > Self.removedIgnored && Double(removed) > Double(slotCount) * Self.removedShareMax
     }
 
-    /// Copies the live vectors into a new index and links those of this moment: for a background thread, as long as a
-    /// build.
+    /// Copies the live vectors into a new index and links those that existed at the start. It takes as long as a full
+    /// build, so run it on a background thread.
     ///
-    /// Then the owner calls `finish` where no append or remove can come in between, and serves the copy from there on.
-    /// - Parameter shouldStop: asked now and then; true makes it return nil.
+    /// The owner must then call `finish` while excluding appends and removals, and switch to the copy.
+    /// - Parameter shouldStop: polled periodically. If it returns true, the rebuild is abandoned and the result is nil.
     public func rebuilt(shouldStop: () -> Bool = { false }) throws(VectorIndexError) -> VectorIndexRebuild? {
         let copy = try VectorIndex(parameters: parameters, kernels: kernels)
         var rebuild = VectorIndexRebuild(index: copy, source: self, copied: 0)
@@ -48,7 +49,8 @@ extension VectorIndex {
             try rebuild.copySlots(below: min(first, rebuild.copied + 256))
             while try copy.linkNext(64) > 0 { if shouldStop() { return nil } }
         }
-        // What was appended meanwhile is copied and linked later: linking may be slower than whoever appends.
+        // Vectors appended in the meantime are copied now but linked later, because linking may not keep up with
+        // appends.
         while slotCount - rebuild.copied > 256 { try rebuild.copySlots(below: slotCount) }
         return rebuild
     }
@@ -68,15 +70,15 @@ extension VectorIndexRebuild {
         }
     }
 
-    /// Brings the copy up to what the source holds now, in a few milliseconds a million slots. While it runs, nothing
-    /// may be appended to or removed from the source. Slots differ from the source's: bitmaps are to be made anew.
+    /// Brings the copy up to date with the source, which takes a few milliseconds per million slots. The source must
+    /// not be modified during the call. Slot numbers differ from the source's, so bitmaps must be rebuilt.
     public consuming func finish() throws(VectorIndexError) -> Finished {
         let firstNewSlot = index.slotCount
         try copySlots(below: source.slotCount)
         var removed: [Int64] = []
         for slot in 0..<firstNewSlot where source.storage.isRemoved(Int(sources[slot])) {
             let key = index.storage.keys[slot]
-            // A key whose vector was replaced has its new one already.
+            // If the key's vector was replaced, the copy already has the new one and has removed this slot.
             if !index.storage.isRemoved(slot) { index.remove(key: key) }
             if index.slot(of: key) == nil { removed.append(key) }
         }

@@ -1,14 +1,14 @@
 import CVectorKernels
 
-/// Scanning: scoring every slot of a range or of a bitmap.
+/// Brute-force search, which scores every slot of a range or bitmap.
 ///
 /// Removed slots are skipped.
 extension VectorIndex {
-    /// The best of all slots, or of the allowed ones, as if every one of them had been scored in single precision.
+    /// Returns the best matches among all slots, or the allowed ones, as if each had been scored in single precision.
     ///
-    /// Codes are off by a rounding error that is known: what a scan leaves out scores below the last candidate it
-    /// kept, so that nothing is missed if the last wanted one is ahead of that by the error. Else more are kept and
-    /// scored again.
+    /// Quantized scores have a known error bound, and every discarded slot scores below the last retained candidate. No
+    /// match was missed if the last result leads that candidate by more than the error. Otherwise the scan is repeated
+    /// with more candidates.
     func scanExactly(
         _ query: UnsafeBufferPointer<Float>, _ view: View, _ allowed: SlotBitmap?, wanted: Int, _ scratch: SearchScratch
     ) -> [VectorMatch] {

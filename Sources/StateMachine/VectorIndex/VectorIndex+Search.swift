@@ -1,12 +1,12 @@
 import CVectorKernels
 import Synchronization
 
-/// Searching: which way is taken, and the exact ranking at its end.
+/// Nearest-neighbour search: the choice of strategy, and the final rescoring in single precision.
 ///
-/// A search walks the graph or scans, whichever is estimated to be cheaper. Neither returns a slot that was removed or
-/// that the caller's filter excludes.
+/// A search either traverses the HNSW graph or scans, whichever is estimated to be cheaper. Neither returns a slot that
+/// was removed or that the caller's filter excludes.
 extension VectorIndex {
-    /// What a search is about, read once at its beginning.
+    /// The index's entry point and counters, loaded once at the start of a search.
     struct View {
         let entry: GraphEntry?
         let linked: Int
@@ -19,10 +19,10 @@ extension VectorIndex {
     enum Cost {
         static let scan = 8_000.0
         static let scannedSlot = 16.0
-        /// A slot of a bitmap, each somewhere else in memory.
+        /// The cost of scoring one slot of a bitmap, which needs a random memory access.
         static let pickedSlot = 22.0
         static let walk = 5_000.0
-        /// A candidate that a walk keeps: it is expanded, about fifteen new neighbours are scored.
+        /// The cost of one candidate in a graph search. Expanding it scores about fifteen new neighbours.
         static let candidate = 600.0
         static let walkedSlot = 30.0
 
@@ -31,12 +31,12 @@ extension VectorIndex {
         }
     }
 
-    /// The vectors nearest to `query`, best first; equal scores by key.
+    /// Returns the vectors nearest to `query`, best first, with ties ordered by key.
     /// - Parameters:
-    ///   - count: how many, at most.
-    ///   - breadth: candidates kept during the walk (`ef`): more finds more and takes longer.
-    ///   - allowed: only these slots are returned; nil: all.
-    ///   - later: which of the slots beyond `allowed` are returned too; without it, none.
+    ///   - count: the maximum number of results.
+    ///   - breadth: the size of the HNSW candidate list (`ef`). A larger value improves recall but is slower.
+    ///   - allowed: the slots that may be returned; nil allows all.
+    ///   - later: filters the slots appended after `allowed` was built. If nil, none of them is returned.
     public func search(
         _ query: [Float], count wanted: Int, breadth: Int = 100, allowed: SlotBitmap? = nil, later: SlotsAfter? = nil
     ) throws(VectorIndexError) -> [VectorMatch] {
@@ -44,14 +44,15 @@ extension VectorIndex {
         return try run(search, query)
     }
 
-    /// The same, always by the graph: for tests and measurements in small indexes, which would be scanned.
+    /// Like `search`, but always uses the graph. It is for tests and benchmarks on small indexes, which would otherwise
+    /// be scanned.
     func walkOnly(
         _ query: [Float], count wanted: Int, breadth: Int, allowed: SlotBitmap? = nil
     ) throws(VectorIndexError) -> [VectorMatch] {
         try run(Search(wanted: wanted, breadth: breadth, allowed: allowed, later: nil, mode: .walk), query)
     }
 
-    /// What is asked for.
+    /// The parameters of one search.
     struct Search {
         var wanted: Int
         var breadth: Int
@@ -89,7 +90,7 @@ extension VectorIndex {
         let view = View(entry: entry, linked: linked, count: total, removed: removed, mode: search.mode)
         let wanted = min(search.wanted, VectorIndexParameters.breadthMax)
         let breadth = min(max(search.breadth, wanted), VectorIndexParameters.breadthMax)
-        // Ranked exactly: enough beyond the wanted ones that the rounding of the codes seldom hides one.
+        // Rescore extra candidates in single precision, so that quantization error rarely hides a true result.
         var best = scratch.emptyBest(limit: wanted + max(wanted / 2, 8))
         let isWalked =
             if let allowed = search.allowed {
@@ -107,7 +108,7 @@ extension VectorIndex {
         return matches
     }
 
-    /// - Returns: whether it was walked: a scan is cheaper otherwise, or all that is near was removed.
+    /// - Returns: false if the caller must scan instead, because a scan is cheaper or all nearby vectors were removed.
     private func walkAll(
         _ view: View, wanted: Int, breadth: Int, _ scratch: SearchScratch, _ best: inout CandidatePool
     ) -> Bool {
@@ -121,7 +122,8 @@ extension VectorIndex {
         return true
     }
 
-    /// - Returns: whether it was walked: a scan is cheaper otherwise, or all that is allowed lies far from the query.
+    /// - Returns: false if the caller must scan instead, because a scan is cheaper or all allowed vectors are far from
+    ///   the query.
     private func walkAllowed(
         _ allowed: SlotBitmap, _ view: View, wanted: Int, breadth: Int, _ scratch: SearchScratch,
         _ best: inout CandidatePool
@@ -137,19 +139,19 @@ extension VectorIndex {
         return true
     }
 
-    /// Walks for the slots that pass, of which there is about this share.
+    /// Searches the graph for slots that pass the filter. `share` is the estimated fraction of such slots.
     ///
-    /// A walk that ignores the filter, with a pool so much larger, is a third cheaper than one that minds it, and finds
-    /// as much, as long as what passes is not rarer near the query than it is elsewhere. If it is, the filtered walk
-    /// follows.
+    /// It first runs an unfiltered search with a proportionally larger pool. That is a third cheaper than a filtered
+    /// search and has the same recall, unless passing slots are rarer near the query than elsewhere. In that case a
+    /// filtered search follows.
     private func walk(
         _ view: View, wanted: Int, breadth: Int, share: Double, scanCost: Double, _ scratch: SearchScratch,
         _ best: inout CandidatePool, _ passes: ((Int) -> Bool)?
     ) -> Bool {
-        // Counts that were read one after another may contradict one another.
+        // The counters were loaded separately and may be inconsistent, so clamp the fraction.
         let share = min(max(share, 0), 1)
-        // More nodes are looked at for each that is kept. Measured from 100 % to 10 %: with its breadth times the root of
-        // the share it finds as much as the same search does without a filter.
+        // A filtered search visits more nodes per result, so its breadth can be smaller. Measured for shares from 100 %
+        // to 10 %, scaling the breadth by the square root of the share gives the same recall as an unfiltered search.
         let breadth = passes == nil ? breadth : max(wanted + wanted / 2, Int(Double(breadth) * share.squareRoot()))
         let walkCost = Cost.walk(breadth: breadth, passing: share)
         guard let entry = view.entry, view.mode == .walk || scanCost > walkCost else { return false }
@@ -173,7 +175,7 @@ extension VectorIndex {
         return true
     }
 
-    /// Beyond that a pool takes longer to keep in order than a filtered walk's heap.
+    /// Maximum pool size. A larger sorted pool costs more to maintain than the heap of a filtered search.
     private static let lookedMax = 2_000
 
     func rank(_ query: UnsafeBufferPointer<Float>, _ best: CandidatePool, wanted: Int) -> [VectorMatch] {
@@ -184,7 +186,7 @@ extension VectorIndex {
         matches.reserveCapacity(best.count)
         for index in 0..<best.count {
             let slot = Int(best[index].slot)
-            // Removed since it was found.
+            // The slot was removed after the search found it.
             if storage.isRemoved(slot) { continue }
             let score = kernels.dotFloats(query.baseAddress, storage.vector(slot), parameters.dimension)
             matches.append(VectorMatch(key: storage.keys[slot], slot: slot, score: score))
@@ -195,7 +197,7 @@ extension VectorIndex {
 }
 
 extension CandidatePool {
-    /// Takes the best of a pool that a walk filled.
+    /// Inserts the best candidates of a pool that a graph search filled.
     mutating func take(_ other: CandidatePool) {
         for index in 0..<other.count {
             guard insert(other[index].unexpanded) != nil else { return }

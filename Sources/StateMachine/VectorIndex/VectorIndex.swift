@@ -1,20 +1,21 @@
 import CVectorKernels
 import Synchronization
 
-/// Unit vectors under keys, and the nearest ones to a query.
+/// An HNSW index of unit vectors by key, for approximate nearest-neighbour search.
 ///
-/// Derived data: an index can always be made again from the rows that the vectors came from. A vector is found from the
-/// moment `append` returns: until the owner's background thread has linked it into the graph (`linkNext`), every search
-/// scans it. A search never waits for an insertion and never returns a removed vector.
+/// The index is derived data and can always be rebuilt from the rows. A vector is searchable as soon as `append`
+/// returns: every search scans it until the owner's background thread has linked it into the graph (`linkNext`). A
+/// search never waits for an insertion and never returns a removed vector.
 ///
-/// Threads. Three kinds, at once:
-/// - `append` and `remove` exclude one another by the registry's mutex, held for a few microseconds.
-/// - `linkNext` excludes itself by the linker's mutex, and takes the registry's never. Both write disjoint memory: see
-///   `SlotStorage`.
-/// - Searches take no lock on their way. They acquire `entry`, then `linkedCount`, then `count`, each stored with
-///   release order *after* what it leads to was written (an entry after the linked count past it), so: entry < linked
-///   <= count in every search, all slots below are complete, a walk takes no link at or beyond `linked`, and what lies
-///   between `linked` and `count` is scanned. No slot is missed or met in both.
+/// Three kinds of operations can run concurrently:
+/// - `append` and `remove` are serialized by the registry mutex, which they hold for a few microseconds.
+/// - `linkNext` is serialized by the linker mutex and never takes the registry mutex. It writes different memory than
+///   `append` and `remove`; see `SlotStorage`.
+/// - Searches are lock-free. They load `entry`, then `linkedCount`, then `count` with acquire ordering. Each is stored
+///   with release ordering *after* the data that it refers to, and `entry` after the `linkedCount` that includes it.
+///   Every search therefore sees entry < linked <= count, with all those slots fully written. The graph search ignores
+///   links at or beyond `linked`, and the slots from `linked` to `count` are scanned, so no slot is missed or visited
+///   by both.
 public final class VectorIndex: Sendable {
     struct Registry {
         var slots: [Int64: UInt32] = [:]
@@ -31,15 +32,15 @@ public final class VectorIndex: Sendable {
     let scratches: ScratchStore
     let registry: Guarded<Registry>
     let linker: Guarded<Linker>
-    /// Slots that were ever appended.
+    /// The number of slots ever appended.
     let count = Atomic<Int>(0)
     /// The number of slots in the graph. They are always the first ones.
     let linkedCount = Atomic<Int>(0)
     let removedCount = Atomic<Int>(0)
-    /// Lists of upper layers, written under the linker's lock.
+    /// The number of upper-layer link lists. It is written under the linker lock.
     let upperLists = Atomic<Int>(0)
     let entry = Atomic<UInt64>(GraphEntry.noneWord)
-    /// While above 0, `linkNext` does nothing: a file is being written.
+    /// While this is above 0, `linkNext` does nothing, because the index is being saved.
     let linkPauses = Atomic<Int>(0)
 
     public convenience init(parameters: VectorIndexParameters = VectorIndexParameters()) throws(VectorIndexError) {
@@ -57,8 +58,8 @@ public final class VectorIndex: Sendable {
 
     // MARK: writing
 
-    /// Adds a vector, found from now on. A vector that the key had is removed.
-    /// - Returns: the slot that it has until it is removed.
+    /// Adds a vector, which is searchable immediately. It replaces any previous vector of the key.
+    /// - Returns: the vector's slot, which stays valid until the vector is removed.
     @discardableResult
     public func append(key: Int64, vector: [Float]) throws(VectorIndexError) -> Int {
         try vector.withUnsafeBufferPointer { buffer in
@@ -86,13 +87,14 @@ public final class VectorIndex: Sendable {
         storage.tombstones[slot] = 0
         storage.list(slot, layer: 0).update(repeating: UInt32.max)
         count.store(slot + 1, ordering: .releasing)
-        // The new one is found before the old one is not: a search in between may see both, never neither.
+        // Publish the new vector before removing the old one, so that a concurrent search may see both but never
+        // neither.
         if let old = registry.slots.updateValue(UInt32(slot), forKey: key) { markRemoved(Int(old), &registry) }
         return slot
     }
 
-    /// Takes a key's vector out: no search that begins from now on returns it.
-    /// - Returns: whether there was one.
+    /// Removes a key's vector. No search that starts after this call returns it.
+    /// - Returns: whether the key had a vector.
     @discardableResult
     public func remove(key: Int64) -> Bool {
         registry.withLock { registry in
@@ -108,9 +110,9 @@ public final class VectorIndex: Sendable {
         removedCount.store(registry.removedCount, ordering: .releasing)
     }
 
-    /// Links up to `limit` appended slots into the graph. For a background thread of the owner: takes up to a
-    /// millisecond a slot, during which neither searches nor appends wait.
-    /// - Returns: how many were linked; 0 also while a file is being written.
+    /// Links up to `limit` appended slots into the graph. It takes up to a millisecond per slot, so call it on a
+    /// background thread. It blocks neither searches nor appends.
+    /// - Returns: the number of slots linked, which is 0 while the index is being saved.
     @discardableResult
     public func linkNext(_ limit: Int) throws(VectorIndexError) -> Int {
         try linker.withLock { (linker) throws(VectorIndexError) in try linkNext(limit, &linker) }
@@ -121,7 +123,8 @@ public final class VectorIndex: Sendable {
         var done = 0
         while done < limit {
             let slot = linkedCount.load(ordering: .relaxed)
-            // In this order: a capture that was not seen here counts later than this did.
+            // Load `count` before `linkPauses`. A capture whose pause is not seen here then reads `count` later, so it
+            // includes this slot.
             let appended = count.load(ordering: .sequentiallyConsistent)
             guard slot < appended, linkPauses.load(ordering: .sequentiallyConsistent) == 0 else { break }
             try reserveUpperLists(slot)
@@ -146,13 +149,13 @@ public final class VectorIndex: Sendable {
 
     // MARK: reading
 
-    /// Vectors that a search can return.
+    /// The number of vectors that have not been removed.
     public var liveCount: Int { count.load(ordering: .acquiring) - removedCount.load(ordering: .acquiring) }
 
-    /// Slots taken, removed ones included: one more than the highest.
+    /// The number of slots used, including removed ones. It is one more than the highest slot.
     public var slotCount: Int { count.load(ordering: .acquiring) }
 
-    /// Appended and not linked yet: each search scans them.
+    /// The number of slots not yet linked into the graph. Every search scans them.
     public var unlinkedCount: Int {
         let linked = linkedCount.load(ordering: .acquiring)
         return count.load(ordering: .acquiring) - linked
@@ -176,22 +179,22 @@ public final class VectorIndex: Sendable {
     /// The vector of a key, as it was appended.
     public func vector(key: Int64) -> [Float]? { slot(of: key).map { vector(slot: $0) } }
 
-    /// The vector of a slot that was ever taken; one that was vacated keeps it.
+    /// Returns the vector in a slot below `slotCount`. A removed slot still has its vector.
     public func vector(slot: Int) -> [Float] {
-        precondition(slot >= 0 && slot < slotCount, "slot \(slot) was never taken")
+        precondition(slot >= 0 && slot < slotCount, "slot \(slot) is out of range")
         return Array(UnsafeBufferPointer(start: storage.vector(slot), count: parameters.dimension))
     }
 
-    /// The dot product of a query and the vector of a slot that was ever taken.
+    /// Returns the dot product of a query and the vector in a slot below `slotCount`.
     public func score(slot: Int, query: [Float]) -> Float {
-        precondition(slot >= 0 && slot < slotCount, "slot \(slot) was never taken")
-        precondition(query.count == parameters.dimension, "the query has \(query.count) components")
+        precondition(slot >= 0 && slot < slotCount, "slot \(slot) is out of range")
+        precondition(query.count == parameters.dimension, "the query has the wrong dimension: \(query.count)")
         return query.withUnsafeBufferPointer { query in
             kernels.dotFloats(query.baseAddress, storage.vector(slot), parameters.dimension)
         }
     }
 
-    /// The slots that hold a vector, and whose, in the order of slots.
+    /// Returns the slot and key of every live vector from slot `first` onward, in slot order.
     public func keysBySlot(from first: Int = 0) -> [(slot: Int, key: Int64)] {
         (first..<max(first, slotCount)).compactMap { storage.isRemoved($0) ? nil : ($0, storage.keys[$0]) }
     }
@@ -201,7 +204,8 @@ public final class VectorIndex: Sendable {
         try scores(keys: CollectionOfOne(key), query: query)[0]
     }
 
-    /// The same for many keys, in their order.
+    /// Returns the dot product of a query and each key's vector, in the order of `keys`, with nil for a key that has
+    /// none.
     public func scores(keys: some Collection<Int64>, query: [Float]) throws(VectorIndexError) -> [Float?] {
         guard query.count == parameters.dimension else {
             throw .vector("has \(query.count) components, not \(parameters.dimension)")
@@ -224,7 +228,8 @@ public final class VectorIndex: Sendable {
             links: slots * parameters.baseLinks * 4,
             upperLinks: upperLists * parameters.links * 4 + slots * 4,
             vectors: slots * parameters.dimension * 4,
-            // A dictionary fills three quarters of its places, of a key and a slot each, and a bit.
+            // A dictionary is at most three quarters full. Each bucket takes 12 bytes for the key and slot, plus one
+            // bit.
             keys: slots * (8 + 1 + 1) + table * 4 / 3 * 12 + table / 6)
     }
 }

@@ -1,8 +1,7 @@
-// An index as it was at one moment, and its way to a file.
+// Captures a consistent state of an index and writes it to a file.
 //
-// What can change after the capture is copied in it (one byte a slot); the rest stands still: slots never change, and
-// links do not change while a capture exists, since it holds up `linkNext`. The file gets its final name only once all
-// of it is on disk.
+// Only the tombstones (one byte per slot) are copied. Everything else is stable: slot data is immutable, and links do
+// not change because a capture pauses `linkNext`. The file is renamed to its final name only after it has been synced.
 
 import CChecksum
 import CVectorKernels
@@ -10,10 +9,10 @@ import Glibc
 import Synchronization
 
 extension VectorIndex {
-    /// Takes the state of this moment, quickly; `write` takes it to a file later, on any thread. Until it is let go of,
-    /// nothing is linked.
-    /// - Parameter coveredIndex: the last log index whose effects are in the state; the caller sees to it that no
-    ///   append or remove comes in between.
+    /// Quickly captures the current state, which `write` can save later on any thread. Linking is paused until the
+    /// capture is released.
+    /// - Parameter coveredIndex: the last log index reflected in the state. The caller must ensure that no append or
+    ///   removal runs concurrently.
     public func capture(coveredIndex: UInt64) -> VectorIndexCapture {
         linkPauses.add(1, ordering: .sequentiallyConsistent)
         return registry.withLock { registry in
@@ -25,12 +24,13 @@ extension VectorIndex {
         }
     }
 
-    /// Writes the index to a file, whole or not at all.
+    /// Atomically writes the index to a file.
     public func save(to path: String, coveredIndex: UInt64) throws(VectorIndexError) {
         try capture(coveredIndex: coveredIndex).write(to: path)
     }
 }
 
+/// A consistent state of a `VectorIndex` that can be written to a file. Linking is paused while it exists.
 public final class VectorIndexCapture: Sendable {
     let index: VectorIndex
     let count: Int
@@ -48,7 +48,8 @@ public final class VectorIndexCapture: Sendable {
 
     deinit { index.linkPauses.subtract(1, ordering: .acquiringAndReleasing) }
 
-    /// Writes under a temporary name, syncs, renames, and syncs the directory. Two writes to one path take turns.
+    /// Writes to a temporary file, syncs it, renames it and syncs the directory. Concurrent writes of one index are
+    /// serialized.
     public func write(to path: String) throws(VectorIndexError) {
         try index.linker.withLock { (_) throws(VectorIndexError) in
             let temporary = path + ".new"
@@ -63,7 +64,8 @@ public final class VectorIndexCapture: Sendable {
         }
     }
 
-    /// Under the linker's lock. The insertion that was under way at the capture has ended, and no other began.
+    /// The caller holds the linker lock, so any insertion that was running at the capture has finished, and no new one
+    /// has started.
     private func writeFile(_ path: String) throws(VectorIndexError) {
         var header = VectorIndexFile.Header(
             parameters: index.parameters, count: count, linked: index.linkedCount.load(ordering: .acquiring),
@@ -75,17 +77,17 @@ public final class VectorIndexCapture: Sendable {
         guard descriptor >= 0 else { throw VectorIndexFile.failure("create \(path)") }
         defer { close(descriptor) }
         guard ftruncate(descriptor, off_t(header.fileBytes)) == 0 else {
-            throw VectorIndexFile.failure("make room in \(path)")
+            throw VectorIndexFile.failure("resize \(path)")
         }
         for section in VectorIndexFile.Section.allCases {
-            var place = header.sections[section.rawValue]
-            guard place.bytes > 0 else { continue }
-            place.checksum = try withBytes(of: section, count: place.bytes) { bytes in
+            var extent = header.sections[section.rawValue]
+            guard extent.bytes > 0 else { continue }
+            extent.checksum = try withBytes(of: section, count: extent.bytes) { bytes in
                 Result { () throws(VectorIndexError) in
-                    try Self.write(bytes, to: descriptor, atBytes: place.offset, path)
+                    try Self.write(bytes, to: descriptor, atBytes: extent.offset, path)
                 }
             }.get()
-            header.sections[section.rawValue] = place
+            header.sections[section.rawValue] = extent
         }
         _ = try header.encoded().withUnsafeBytes { bytes in
             Result { () throws(VectorIndexError) in try Self.write(bytes, to: descriptor, atBytes: 0, path) }
@@ -105,12 +107,12 @@ public final class VectorIndexCapture: Sendable {
         _ bytes: UnsafeRawBufferPointer, to descriptor: Int32, atBytes offset: Int, _ path: String
     ) throws(VectorIndexError) -> UInt32 {
         guard let base = bytes.baseAddress else { return 0 }
-        // In pieces, so that what the checksum read is still in the cache when it is written.
-        let piece = 256 << 10
+        // Work in chunks, so that the bytes are still in the CPU cache after checksumming when they are written.
+        let chunkBytes = 256 << 10
         var checksum: UInt32 = 0
         var done = 0
         while done < bytes.count {
-            let step = min(piece, bytes.count - done)
+            let step = min(chunkBytes, bytes.count - done)
             checksum = mneme_crc32c(checksum, base + done, step)
             var written = 0
             while written < step {
@@ -135,7 +137,7 @@ public final class VectorIndexCapture: Sendable {
 }
 
 extension SlotStorage {
-    /// Where the bytes of a section begin.
+    /// Returns the address of a section's data in memory.
     func start(of section: VectorIndexFile.Section) -> UnsafeMutableRawPointer {
         switch section {
         case .keys: UnsafeMutableRawPointer(keys)

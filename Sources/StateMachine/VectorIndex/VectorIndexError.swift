@@ -1,28 +1,28 @@
-/// Why the index refused something.
+/// An error from the vector index.
 ///
-/// These errors are for callers to handle. None of them stands for a bug in the index itself.
+/// Callers are expected to handle these errors. None of them indicates a bug in the index itself.
 public enum VectorIndexError: Error, Equatable, CustomStringConvertible {
-    /// A parameter out of its bounds.
+    /// A parameter is out of range.
     case parameter(String)
     /// A vector or query that has the wrong length, is not finite, or is not of unit length.
     case vector(String)
-    /// No slot is left: rebuild, or make the index with more.
+    /// All slots are used. Rebuild the index, or create it with a larger `slotsMax`.
     case full(slots: Int)
-    /// The operating system refused.
+    /// A system call failed.
     case system(String)
-    /// The file is not an index, or is damaged, truncated, or contradicts itself.
+    /// The file is not an index file, or is corrupt, truncated or inconsistent.
     case damaged(String)
-    /// The file was written by another version or for other parameters: rebuild from the source.
+    /// The file has a different format version or different parameters. Rebuild the index from the source data.
     case incompatible(String)
 
     public var description: String {
         switch self {
         case .parameter(let text): "vector index parameter: \(text)"
         case .vector(let text): "vector: \(text)"
-        case .full(let slots): "all \(slots) slots of the vector index are taken"
+        case .full(let slots): "all \(slots) slots of the vector index are in use"
         case .system(let text): "vector index: \(text)"
-        case .damaged(let text): "vector index file is damaged: \(text)"
-        case .incompatible(let text): "vector index file does not fit: \(text)"
+        case .damaged(let text): "vector index file is corrupt: \(text)"
+        case .incompatible(let text): "vector index file is incompatible: \(text)"
         }
     }
 }

@@ -37,26 +37,26 @@ extension VectorIndexFile.Header {
         Array(bytes).withUnsafeBytes { mneme_crc32c(0, $0.baseAddress, $0.count) }
     }
 
-    /// - Parameter slotsMax: how many slots the index may get; not in the file.
+    /// - Parameter slotsMax: the index's slot capacity, which is not stored in the file.
     init(decoding bytes: [UInt8], slotsMax: Int) throws(VectorIndexError) {
-        guard bytes.count == VectorIndexFile.headerBytes else { throw .damaged("it ends within the header") }
+        guard bytes.count == VectorIndexFile.headerBytes else { throw .damaged("the header is truncated") }
         var position = 0
         func take<Number: FixedWidthInteger>(_ type: Number.Type) -> Number {
             let size = MemoryLayout<Number>.size
             defer { position += size }
             return (0..<size).reduce(Number(0)) { $0 | Number(truncatingIfNeeded: bytes[position + $1]) << ($1 * 8) }
         }
-        guard take(UInt64.self) == VectorIndexFile.magic else { throw .damaged("it does not begin like one") }
+        guard take(UInt64.self) == VectorIndexFile.magic else { throw .damaged("the magic number is wrong") }
         let version = take(UInt32.self)
         let body = bytes[..<(bytes.count - 4)]
         let stored = bytes[(bytes.count - 4)...].reversed().reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
-        guard Self.checksum(body) == stored else { throw .damaged("the header's checksum does not hold") }
+        guard Self.checksum(body) == stored else { throw .damaged("header checksum mismatch") }
         guard version == VectorIndexFile.version else {
-            throw .incompatible("it has version \(version), this program writes \(VectorIndexFile.version)")
+            throw .incompatible("it has format version \(version), but this build uses \(VectorIndexFile.version)")
         }
         let rule = take(UInt32.self)
         guard rule == Quantizer.ruleVersion else {
-            throw .incompatible("its codes follow rule \(rule), this program's follow \(Quantizer.ruleVersion)")
+            throw .incompatible("it uses quantization version \(rule), but this build uses \(Quantizer.ruleVersion)")
         }
         parameters = VectorIndexParameters(
             dimension: Int(take(UInt32.self)), links: Int(take(UInt32.self)),
@@ -65,7 +65,7 @@ extension VectorIndexFile.Header {
         let sectionCount = Int(take(UInt32.self))
         let counts = (0..<4).map { _ in take(UInt64.self) }
         guard sectionCount == VectorIndexFile.Section.allCases.count, counts.allSatisfy({ $0 <= 1 << 31 }) else {
-            throw .damaged("the header holds impossible counts")
+            throw .damaged("the header contains invalid counts")
         }
         count = Int(counts[0])
         linked = Int(counts[1])
@@ -74,12 +74,12 @@ extension VectorIndexFile.Header {
         entryWord = take(UInt64.self)
         coveredIndex = take(UInt64.self)
         guard count <= slotsMax else { throw .full(slots: slotsMax) }
-        guard linked <= count, removed <= count else { throw .damaged("the header's counts contradict one another") }
+        guard linked <= count, removed <= count else { throw .damaged("the header's counts are inconsistent") }
         placeSections()
         for index in sections.indices {
             let isInPlace = take(UInt64.self) == sections[index].offset && take(UInt64.self) == sections[index].bytes
             sections[index].checksum = UInt32(truncatingIfNeeded: take(UInt64.self))
-            guard isInPlace else { throw .damaged("a section is not where the counts put it") }
+            guard isInPlace else { throw .damaged("a section's offset or size does not match the header's counts") }
         }
     }
 }

@@ -2,22 +2,24 @@ import CChecksum
 import Glibc
 import Synchronization
 
-/// Opening a file: everything that a walk relies on is checked, so that a file that was accepted cannot lead one
-/// astray.
+/// Opens an index file. Every invariant that a search relies on is validated, so an accepted file cannot cause an
+/// invalid memory access.
 ///
-/// The graph is copied into memory of large pages; the vectors, which only the last step of a search reads, stay mapped
-/// from the file. Whoever truncates a file in use stops the process that uses it: a file is replaced by renaming, as
-/// `save` does, never rewritten.
+/// The graph is copied into huge-page memory. The single-precision vectors, which only the last step of a search reads,
+/// stay mapped from the file. Truncating a file that is in use crashes the process, so a file must be replaced by
+/// renaming, as `save` does, and never rewritten in place.
 extension VectorIndexFile {
+    /// An index loaded from a file, with the log position that it reflects.
     public struct Opened: Sendable {
         public let index: VectorIndex
-        /// The last log index whose effects are in it.
+        /// The last log index reflected in the index.
         public let coveredIndex: UInt64
     }
 
+    /// Loads and validates the index file at `path`.
     /// - Parameters:
-    ///   - parameters: what the file has to have been made with; nil: whatever it says.
-    ///   - slotsMax: see `VectorIndexParameters`.
+    ///   - parameters: the parameters that the file must have been built with; nil accepts any.
+    ///   - slotsMax: the slot capacity to use if `parameters` is nil.
     public static func open(
         _ path: String, parameters: VectorIndexParameters? = nil, slotsMax: Int = 1 << 24
     ) throws(VectorIndexError) -> Opened {
@@ -25,11 +27,11 @@ extension VectorIndexFile {
         guard descriptor >= 0 else { throw failure("open \(path)") }
         defer { close(descriptor) }
         var status = stat()
-        guard fstat(descriptor, &status) == 0 else { throw failure("look at \(path)") }
+        guard fstat(descriptor, &status) == 0 else { throw failure("stat \(path)") }
         let bytes = try readHeader(descriptor, fileBytes: Int(status.st_size), path)
         let header = try Header(decoding: bytes, slotsMax: parameters?.slotsMax ?? slotsMax)
         if let parameters, parameters != header.parameters {
-            throw .incompatible("it was made with other parameters")
+            throw .incompatible("it was built with different parameters")
         }
         guard Int(status.st_size) == header.fileBytes else {
             throw .damaged("it has \(status.st_size) bytes, not \(header.fileBytes)")
@@ -54,7 +56,7 @@ extension VectorIndexFile {
     private static func readHeader(
         _ descriptor: Int32, fileBytes: Int, _ path: String
     ) throws(VectorIndexError) -> [UInt8] {
-        guard fileBytes >= headerBytes else { throw .damaged("it ends within the header") }
+        guard fileBytes >= headerBytes else { throw .damaged("the header is truncated") }
         var bytes = [UInt8](repeating: 0, count: headerBytes)
         try bytes.withUnsafeMutableBytes { buffer in
             Result { () throws(VectorIndexError) in
@@ -65,24 +67,24 @@ extension VectorIndexFile {
         return bytes
     }
 
-    /// Reads a section to its place, or takes it as it is mapped, and checks its sum.
+    /// Reads a section into its storage, unless it is already mapped, and verifies its checksum.
     private static func load(
         _ section: Section, _ header: Header, _ storage: SlotStorage, _ descriptor: Int32, _ path: String
     ) throws(VectorIndexError) {
-        let place = header.sections[section.rawValue]
+        let extent = header.sections[section.rawValue]
         let base = storage.start(of: section)
-        let piece = 1 << 20
+        let chunkBytes = 1 << 20
         var checksum: UInt32 = 0
         var done = 0
-        while done < place.bytes {
-            let step = min(piece, place.bytes - done)
+        while done < extent.bytes {
+            let step = min(chunkBytes, extent.bytes - done)
             if section != .vectors {
-                try read(descriptor, into: base + done, count: step, atBytes: place.offset + done, path)
+                try read(descriptor, into: base + done, count: step, atBytes: extent.offset + done, path)
             }
             checksum = mneme_crc32c(checksum, base + done, step)
             done += step
         }
-        guard checksum == place.checksum else { throw .damaged("the checksum of its \(section) does not hold") }
+        guard checksum == extent.checksum else { throw .damaged("checksum mismatch in its \(section) section") }
     }
 
     private static func read(
@@ -93,7 +95,7 @@ extension VectorIndexFile {
             let step = pread(descriptor, base + done, count - done, off_t(offset + done))
             if step < 0 && errno == EINTR { continue }
             guard step >= 0 else { throw failure("read \(path)") }
-            guard step > 0 else { throw .damaged("it ends too early") }
+            guard step > 0 else { throw .damaged("unexpected end of file") }
             done += step
         }
     }
@@ -108,7 +110,8 @@ extension SlotStorage {
 }
 
 extension VectorIndex {
-    /// Takes over what a file put into the storage. Before anybody else knows of this index.
+    /// Initializes the registry and counters from storage loaded from a file. Call it before the index is shared with
+    /// other threads.
     func adopt(_ header: VectorIndexFile.Header) throws(VectorIndexError) {
         let isConsistent = registry.withLock { registry in
             registry.slots.reserveCapacity(header.count)
@@ -119,7 +122,7 @@ extension VectorIndex {
             registry.removedCount = header.count - registry.slots.count
             return registry.removedCount == header.removed
         }
-        guard isConsistent else { throw .damaged("its keys and tombstones contradict one another") }
+        guard isConsistent else { throw .damaged("its keys and tombstones are inconsistent") }
         upperLists.store(header.upperLists, ordering: .relaxed)
         removedCount.store(header.removed, ordering: .releasing)
         count.store(header.count, ordering: .releasing)

@@ -1,10 +1,10 @@
 import Glibc
 
-/// The form of an index's file.
+/// The file format of a vector index.
 ///
-/// A header in the first `alignment` bytes, then one section after another, each beginning at a multiple of `alignment`
-/// and padded with zeros. Numbers are little-endian. The header ends in its own CRC32C and holds one of every section.
-/// Any change to the format needs a new version. A file of another version is refused, and the index is rebuilt from
+/// The first `alignment` bytes hold the header. The sections follow, each starting at a multiple of `alignment` and
+/// padded with zeros. Numbers are little-endian. The header contains a CRC32C of each section and ends with its own.
+/// Any change to the format needs a new version. A file with another version is rejected, and the index is rebuilt from
 /// the rows.
 public enum VectorIndexFile {
     static let magic: UInt64 = 0x3158_4956_454D_454E  // "NEMEVIX1" as little-endian bytes
@@ -57,9 +57,9 @@ public enum VectorIndexFile {
         mutating func placeSections() {
             var offset = VectorIndexFile.alignment
             sections = Section.allCases.map { section in
-                let place = SectionPlace(offset: offset, bytes: bytes(of: section))
-                offset += VectorIndexFile.padded(place.bytes)
-                return place
+                let extent = SectionPlace(offset: offset, bytes: bytes(of: section))
+                offset += VectorIndexFile.padded(extent.bytes)
+                return extent
             }
         }
 

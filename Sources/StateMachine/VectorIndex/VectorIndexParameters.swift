@@ -1,4 +1,4 @@
-/// What an index is made with, and what it says about itself.
+/// The construction parameters of a vector index.
 ///
 /// Every parameter is bounded here, so that arithmetic elsewhere cannot overflow.
 public struct VectorIndexParameters: Sendable, Equatable {
@@ -6,13 +6,14 @@ public struct VectorIndexParameters: Sendable, Equatable {
     public static let linksMax = 64
     public static let breadthMax = 10_000
 
-    /// Components of a vector: a multiple of 16.
+    /// The number of components in a vector. It must be a multiple of 16.
     public var dimension: Int
-    /// Links of a node in the upper layers; layer 0 has twice as many.
+    /// Maximum links per node in the upper layers (HNSW's `M`). Layer 0 allows twice as many.
     public var links: Int
-    /// Candidates kept while a place for a new node is sought.
+    /// The size of the candidate list during insertion (HNSW's `efConstruction`).
     public var constructionBreadth: Int
-    /// Slots for which addresses (not memory) are set aside. Every append takes one, removed or not, until a rebuild.
+    /// The number of slots for which address space (not memory) is reserved. Every append uses one slot, and only a
+    /// rebuild reclaims removed slots.
     public var slotsMax: Int
 
     public init(
@@ -24,30 +25,30 @@ public struct VectorIndexParameters: Sendable, Equatable {
         self.slotsMax = slotsMax
     }
 
-    /// How many links a node has room for in layer 0.
+    /// Maximum links per node in layer 0.
     var baseLinks: Int { links * 2 }
 
     func check() throws(VectorIndexError) {
         guard dimension >= 16, dimension <= Self.dimensionMax, dimension % 16 == 0 else {
-            throw .parameter("the dimension is a multiple of 16 from 16 to \(Self.dimensionMax), not \(dimension)")
+            throw .parameter("the dimension must be a multiple of 16 from 16 to \(Self.dimensionMax), not \(dimension)")
         }
         guard links >= 2, links <= Self.linksMax else {
-            throw .parameter("a node has 2 to \(Self.linksMax) links, not \(links)")
+            throw .parameter("the number of links per node must be 2 to \(Self.linksMax), not \(links)")
         }
         guard constructionBreadth >= 1, constructionBreadth <= Self.breadthMax else {
-            throw .parameter("the construction breadth is 1 to \(Self.breadthMax), not \(constructionBreadth)")
+            throw .parameter("the construction breadth must be 1 to \(Self.breadthMax), not \(constructionBreadth)")
         }
         guard slotsMax >= 1, slotsMax <= 1 << 30 else {
-            throw .parameter("an index has 1 to \(1 << 30) slots, not \(slotsMax)")
+            throw .parameter("the number of slots must be 1 to \(1 << 30), not \(slotsMax)")
         }
     }
 }
 
-/// One vector found.
+/// One result of a vector search.
 public struct VectorMatch: Sendable, Equatable {
     public var key: Int64
     public var slot: Int
-    /// The dot product of query and vector in single precision: for unit vectors their cosine.
+    /// The single-precision dot product of the query and the vector, which for unit vectors is their cosine similarity.
     public var score: Float
 
     public init(key: Int64, slot: Int, score: Float) {
@@ -57,23 +58,23 @@ public struct VectorMatch: Sendable, Equatable {
     }
 }
 
-/// Bytes in use, all slots together.
+/// The memory use of a vector index in bytes, summed over all slots.
 public struct MemoryReport: Sendable, Equatable {
     public var slots: Int
-    /// One byte per component: what walks and scans read.
+    /// The quantized vectors (one byte per component), which graph searches and scans read.
     public var codes: Int
     /// The bytes of the links in layer 0.
     public var links: Int
     /// The bytes of the links in the upper layers.
     public var upperLinks: Int
-    /// Single precision: what results are ranked by. After a load these are pages of the file, which the system can
-    /// drop.
+    /// The single-precision vectors used for final scoring. After loading a file, these are mapped pages that the
+    /// kernel can evict.
     public var vectors: Int
     /// Keys, levels, tombstones, and the table from keys to slots.
     public var keys: Int
 
     public var total: Int { codes + links + upperLinks + vectors + keys }
     public var perVector: Double { slots == 0 ? 0 : Double(total) / Double(slots) }
-    /// The bytes per vector without the single-precision floats, which a walk does not read.
+    /// The bytes per vector excluding the single-precision data, which a graph search does not read.
     public var walkedPerVector: Double { slots == 0 ? 0 : Double(total - vectors) / Double(slots) }
 }

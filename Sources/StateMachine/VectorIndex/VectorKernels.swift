@@ -1,8 +1,8 @@
 import CVectorKernels
 
-/// The C kernels of this CPU, chosen once.
+/// A set of C distance kernels for one instruction set. `best` is selected once for this CPU.
 ///
-/// Callers must not ask for a kernel that the CPU cannot run.
+/// Callers must not use a kernel that the CPU cannot run.
 struct VectorKernels: Sendable {
     typealias ScoreRecords =
         @convention(c) (
@@ -26,7 +26,7 @@ struct VectorKernels: Sendable {
         guard let records = table.pointee.score_records, let range = table.pointee.score_range,
             let floats = table.pointee.dot_floats, let query = table.pointee.query_of_code,
             let text = table.pointee.name
-        else { preconditionFailure("a table of kernels has all of them") }
+        else { preconditionFailure("the kernel table has a null entry") }
         name = String(cString: text)
         scoreRecords = records
         scoreRange = range
@@ -36,7 +36,7 @@ struct VectorKernels: Sendable {
 
     static let best = VectorKernels(mneme_vector_kernels_best())
 
-    /// Every set that this CPU can run, for comparisons.
+    /// All kernel sets that this CPU can run, for comparing them with each other.
     static let all: [VectorKernels] = [
         MNEME_KERNEL_PORTABLE, MNEME_KERNEL_AVX2, MNEME_KERNEL_AVX512, MNEME_KERNEL_NEON,
     ].compactMap { kind in mneme_vector_kernels_of(kind).map { VectorKernels($0) } }

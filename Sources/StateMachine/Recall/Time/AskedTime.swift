@@ -1,30 +1,31 @@
-/// What a question says about time, and how well a memory fits that.
+/// The time that a query asks about.
 ///
-/// docs/recall.md lists what is understood, and docs/ranking.md has the rules for the fit.
+/// docs/recall.md lists the supported expressions, and docs/ranking.md describes how memories are scored against them.
 enum AskedTime: Hashable {
-    /// Days since 1970, in any of these periods.
+    /// Any of these periods, in days since 1970.
     case within([ClosedRange<Int>])
-    /// *Before the move*: the store has to say when that was.
+    /// Before or after an event, as in *before the move*. The event's date must be looked up in the store.
     case beside(event: String, isBefore: Bool)
-    /// *When did …?* A memory that names a time is more likely to answer.
+    /// The query asks for a time, as in *When did …?* A memory that mentions a time is more likely to answer it.
     case unknown
 
-    /// A longer text is no question but a piece of context, and a date in it is not what it asks about.
+    /// A longer query is treated as context, not as a question, so dates in it are ignored.
     static let questionBytesMax = 400
-    /// Where a period has no beginning or no end: the years 1000 and 9999.
+    /// The bounds used for open-ended periods: the years 1000 and 9999.
     static let allDays = -354_285...2_932_896
-    /// How many years back *in May* may be meant.
+    /// How many past years an expression such as *in May* can refer to.
     private static let yearsBack = 10
     private static let pastWords: Set<String> = ["did", "was", "were", "had", "has", "happened", "said", "went"]
     private static let presentWords: Set<String> = ["do", "does", "am", "is", "are", "can", "must", "should"]
 
-    /// - Parameter today: days since 1970.
-    /// - Returns: nil for a question that says nothing about time.
+    /// - Parameter today: the current day, in days since 1970.
+    /// - Returns: nil if the query does not refer to a time.
     init?(_ question: String, today: Int) {
         guard question.utf8.count <= Self.questionBytesMax else { return nil }
         let reader = TimeReader(TimeToken.all(in: question, bytesMax: Self.questionBytesMax), today: today)
         let isPast = reader.tokens.contains { Self.pastWords.contains($0.word) }
-        // *What do we do on Friday?* and *Who has a birthday in May?* do not ask what was stored then.
+        // Present-tense questions such as *What do we do on Friday?* and *Who has a birthday in May?* do not ask what
+        // was stored at that time.
         let isOnce = reader.tokens.contains { Self.pastWords.contains($0.word) && $0.word != "has" }
         let periods = Self.periods(reader, isPast: isOnce)
         if !periods.isEmpty {
@@ -38,14 +39,15 @@ enum AskedTime: Hashable {
         }
     }
 
-    /// The words and numbers of times that count from today, in lower case: *3*, *days* and *ago*.
+    /// Returns the lowercased tokens of the query's relative time expressions, such as *3*, *days* and *ago*.
     static func relativeWords(in question: String) -> Set<String> {
         let reader = TimeReader(TimeToken.all(in: question, bytesMax: questionBytesMax), today: 0)
         let tokens = reader.mentions.filter { $0.kind == .relative }.flatMap { reader.tokens[$0.tokens] }
         return Set(tokens.map { token in token.number.map { "\($0)" } ?? token.word })
     }
 
-    /// Whether its only time is a *today* that may stand for *nowadays*: *Which car do I own today?*
+    /// Whether the query's only time expression is a *today* that may mean *nowadays*, as in *Which car do I own
+    /// today?*
     static func mayMeanNowadays(_ question: String) -> Bool {
         let reader = TimeReader(TimeToken.all(in: question, bytesMax: questionBytesMax), today: 0)
         let words = Set(reader.tokens.map(\.word))
@@ -63,7 +65,7 @@ enum AskedTime: Hashable {
             if ["between", "from"].contains(word), let end = rest.first,
                 TimeReader.spanWords.contains(reader[mention.tokens.upperBound].word)
             {
-                // In *between 3 May and 9 June 2023* the first has the year of the second.
+                // In *between 3 May and 9 June 2023*, the first date takes its year from the second.
                 let again = TimeReader(reader.tokens, today: end.days.lowerBound - 90)
                 let start = mention.kind == .yearly ? again.mention(at: mention.tokens.lowerBound) ?? mention : mention
                 mention.days = min(start.days.lowerBound, end.days.lowerBound)...end.days.upperBound
@@ -72,7 +74,7 @@ enum AskedTime: Hashable {
                 rest.removeFirst()
             }
             guard isPast || mention.kind == .absolute || mention.kind == .relative else { continue }
-            // In the past tense *since March* is not the March to come.
+            // In the past tense, *since March* refers to the previous March, not the coming one.
             let isAhead = mention.kind == .yearly && mention.days.lowerBound > reader.today
             let edge = isAhead ? shifted(mention.days, years: -1) : mention.days
             if let side = side(word, of: edge, measure: reader[lead - 1]) {
@@ -86,8 +88,8 @@ enum AskedTime: Hashable {
         return periods
     }
 
-    /// The days before or after others; nil if the word asks for neither.
-    /// - Parameter measure: the token before the word: *the week before 9 June* is less than all that came before.
+    /// Returns the period before or after `days`, or nil if `word` is not *before*, *after*, *until* or *since*.
+    /// - Parameter measure: the token before `word`, which can limit the period, as in *the week before 9 June*.
     private static func side(_ word: String, of days: ClosedRange<Int>, measure: TimeToken) -> ClosedRange<Int>? {
         let isShort = measure.weekday != nil || [.day, .week, .weekend].contains(measure.unit)
         let first = days.lowerBound
@@ -122,28 +124,28 @@ enum AskedTime: Hashable {
             || (first == "how" && second == "long" && reader[start + 2].word == "ago")
     }
 
-    /// The words behind *before*, *after* or *since*, to the end of their part of the sentence.
+    /// Extracts the event that follows *before*, *after* or *since*, up to the end of the clause.
     private static func event(in question: String, _ reader: TimeReader) -> AskedTime? {
-        guard let place = reader.tokens.firstIndex(where: { ["before", "after", "since"].contains($0.word) })
+        guard let position = reader.tokens.firstIndex(where: { ["before", "after", "since"].contains($0.word) })
         else { return nil }
-        let clause = reader.tokens[(place + 1)...].prefix { !$0.followsStop }
+        let clause = reader.tokens[(position + 1)...].prefix { !$0.followsStop }
         guard let first = clause.first, let last = clause.last else { return nil }
         let words = Array(question.utf8)[first.bytes.lowerBound..<last.bytes.upperBound]
-        return .beside(event: String(decoding: words, as: UTF8.self), isBefore: reader[place].word == "before")
+        return .beside(event: String(decoding: words, as: UTF8.self), isBefore: reader[position].word == "before")
     }
 }
 
-/// The times of one memory: when it was written, and those that its text tells of.
+/// The dates associated with a memory: when it was written, and the dates that its text mentions.
 struct MemoryTimes {
-    /// The day of `created_at`, and the date that the text is headed by, as an imported diary or conversation is.
+    /// The day of `created_at`, and any date in the text's heading, as in an imported diary or conversation.
     private(set) var written: [Int]
     private(set) var mentioned: [ClosedRange<Int>] = []
 
-    /// Of title and of content; what stands further behind is not read.
+    /// Only this many leading bytes of the title and of the content are parsed.
     static let bytesMax = 2_048
-    /// A date among so many first tokens of the content is a heading: `[1:56 pm on 8 May 2023] Ana: …`.
+    /// A date within this many leading tokens of the content is a heading, as in `[1:56 pm on 8 May 2023] Ana: …`.
     private static let headingTokens = 6
-    /// People tell of things for about a week after they happened.
+    /// People tend to write about events for about a week after they happen.
     static let daysLate = 7
 
     /// - Parameter created: days since 1970.
@@ -164,13 +166,14 @@ struct MemoryTimes {
         }
     }
 
-    /// From 0 to 1.
+    /// Returns how well the memory's dates match any of the periods, from 0 to 1.
     func fit(_ periods: [ClosedRange<Int>]) -> Double {
         var best = 0.0
         for period in periods {
             for day in written { best = max(best, Self.fit(writtenOn: day, period)) }
             for days in mentioned where days.overlaps(period) {
-                // *Last week* may be the day that is asked for; *last year* hardly says so.
+                // A short mentioned range such as *last week* may well mean the queried day. A long one such as *last
+                // year* is weak evidence.
                 let isMostlyInside = 2 * days.clamped(to: period).count >= days.count
                 best = max(best, isMostlyInside ? 1 : days.count <= 7 ? 0.75 : days.count <= 31 ? 0.5 : 0)
             }
@@ -178,7 +181,8 @@ struct MemoryTimes {
         return best
     }
 
-    /// A day too early counts half, because the writer's days are not those of UTC.
+    /// Scores the day on which a memory was written. The day before the period gets half credit, because the writer's
+    /// time zone may differ from UTC.
     private static func fit(writtenOn day: Int, _ period: ClosedRange<Int>) -> Double {
         if period.contains(day) { return 1 }
         if day < period.lowerBound { return day == period.lowerBound - 1 ? 0.5 : 0 }

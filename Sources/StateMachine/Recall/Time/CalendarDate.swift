@@ -1,7 +1,7 @@
-/// Days of the calendar, as recall reckons with them: in UTC, and counted from 1970-01-01.
+/// A calendar date in UTC, convertible to and from days since 1970-01-01.
 struct CalendarDate: Hashable {
     var year: Int
-    /// From 1. One beyond the year counts on into the next, and one before it into the last.
+    /// The month, starting at 1. Values outside 1 to 12 roll over into the next or previous year.
     var month: Int
     var day = 1
 
@@ -12,24 +12,24 @@ struct CalendarDate: Hashable {
             Timestamp.daysSinceEpoch(year: Int64(year + years), month: Int64(month - 12 * years), day: Int64(day)))
     }
 
-    /// The days of its month and of those that follow.
+    /// Returns the range of days in `count` months, starting with this date's month.
     func months(_ count: Int = 1) -> ClosedRange<Int> {
         CalendarDate(year: year, month: month).number...(CalendarDate(year: year, month: month + count).number - 1)
     }
 
     var exists: Bool { (1...12).contains(month) && day >= 1 && months().contains(number) }
 
-    /// 0 is Monday; 1970 began on a Thursday.
+    /// Returns the day of the week, where 0 is Monday. 1970-01-01 was a Thursday.
     static func weekday(of number: Int) -> Int { remainder(number + 3, 7) }
 
-    /// Never negative, unlike `%`.
+    /// Returns the non-negative remainder, unlike `%`.
     static func remainder(_ value: Int, _ divisor: Int) -> Int { (value % divisor + divisor) % divisor }
 }
 
 extension CalendarDate {
     /// - Parameter number: days since 1970.
     init(number: Int) {
-        // 400 years have 146 097 days, so the guess is off by a year at most.
+        // 400 years have 146,097 days, so this estimate is off by at most one year.
         var year = 1970 + number * 400 / 146_097 + 1
         while CalendarDate(year: year, month: 1).number > number { year -= 1 }
         let month = (1...12).last { CalendarDate(year: year, month: $0).number <= number } ?? 1
@@ -42,6 +42,6 @@ extension CalendarDate {
         self.init(year: date / 10_000, month: date / 100 % 100, day: date % 100)
     }
 
-    /// Its first second as a `SortableTime`.
+    /// The start of this day as a `SortableTime`.
     var packed: UInt64 { UInt64(max(0, year * 10_000 + month * 100 + day)) * 1_000_000 }
 }

@@ -1,36 +1,40 @@
-/// The part of the default ranking that only questions about time pay for.
+/// The part of the default ranking that runs only for queries that refer to a time.
 ///
-/// Time adds candidates and adds to scores. It takes nothing away, but what fits a misread time may pass a weak answer.
+/// It adds candidates and score bonuses and never removes or penalizes a row. However, a row that matches a misparsed
+/// time may overtake a weak correct result.
 extension StoreReader {
     private enum TimeWeights {
-        /// What a memory that fits gets for that alone, and as a share of what it has from words and meaning.
-        /// Where the time is only guessed at, it gets the share alone.
+        /// A memory that matches the time gets the constant bonus `flat`, plus the fraction `share` of its score. If
+        /// the time is only inferred, it gets just the fraction.
         static let flat = 0.15
         static let share = 0.3
-        /// Replaces `flat` where *today* may mean *nowadays*, so that the day's other memories do not bury an old answer.
+        /// Replaces `flat` if *today* may mean *nowadays*, so that today's unrelated memories do not outrank an older
+        /// answer.
         static let flatOfNowadays = 0.03
     }
     private enum TimeBounds {
-        /// Candidates from the period: by words, by meaning, and the newest.
+        /// The number of candidates taken from the period in each category: lexical, semantic and newest.
         static let pool = 40
-        /// The best candidates, whose texts are read for times.
+        /// The number of top candidates whose text is parsed for dates.
         static let read = 100
-        /// A period of more days says too little to make a memory a candidate by itself.
+        /// If a period has more days than this, being created in it is not enough to make a memory a candidate.
         static let daysTelling = 31
-        /// What more rows tell of, or rows further apart, is not one event.
+        /// Matches are not treated as one event if there are more than `eventRows` of them or they span more than
+        /// `eventDays`.
         static let eventRows = 8
         static let eventDays = 31
-        /// Rows with this part of the best rank tell of the event as well.
+        /// Rows with at least this fraction of the best BM25 score also count as mentions of the event.
         static let eventRankShare = 0.8
     }
 
-    /// - Returns: nil if the query says nothing about time, or its ranking does not look at it.
+    /// - Returns: nil if the query does not refer to a time, or its ranking ignores time.
     func askedTime(_ query: RecallQuery, now: String) -> AskedTime? {
         guard query.ranking == .default, let packed = SortableTime.pack(now) else { return nil }
         return AskedTime(query.context, today: CalendarDate(packed: packed).number)
     }
 
-    /// Rows that were made in the periods or shortly after. Among many that match as well they would not be candidates.
+    /// Retrieves candidates among the rows created in the periods or shortly after. Without this step, they could be
+    /// displaced by many equally good matches from other times.
     func candidates(
         madeIn periods: [ClosedRange<Int>], _ query: RecallQuery, _ view: RecallView, _ filter: RowFilter,
         faint: Set<String>
@@ -41,10 +45,10 @@ extension StoreReader {
         view.eachPassing(late) { newest.append($0) }
         if newest.isEmpty { return [:] }
         newest.removeAll { view.directory.packed($0).map(exact.passes) != true }
-        let isTelling = periods.allSatisfy { $0.count <= TimeBounds.daysTelling }
-        var rows = isTelling ? Array(newest.sorted(by: >).prefix(TimeBounds.pool)) : []
-        // The days after may have so many rows that they crowd out those of the period itself.
-        let filters = newest.count > TimeBounds.pool || !isTelling ? [exact, late] : [late]
+        let isSelective = periods.allSatisfy { $0.count <= TimeBounds.daysTelling }
+        var rows = isSelective ? Array(newest.sorted(by: >).prefix(TimeBounds.pool)) : []
+        // Search the exact period separately, because rows from the following days could displace its rows.
+        let filters = newest.count > TimeBounds.pool || !isSelective ? [exact, late] : [late]
         var pool: [Int64: RecallCandidate] = [:]
         for filter in filters {
             if let vector = query.vector {
@@ -62,19 +66,21 @@ extension StoreReader {
         return pool
     }
 
-    /// Adds what each has from its time, and orders them anew.
-    /// - Parameter ranked: best first.
+    /// Adds the time bonus to each candidate's score and sorts them again.
+    /// - Parameter ranked: the candidates, best first.
     func weighed(
-        _ ranked: [RecallCandidate], by asked: AskedTime, in question: String, _ view: RecallView, _ filter: RowFilter
+        _ ranked: [RecallCandidate], by constraint: AskedTime, in question: String, _ view: RecallView,
+        _ filter: RowFilter
     ) throws(StoreError) -> [RecallCandidate] {
         let bonus: (MemoryTimes, _ score: Double) -> Double
-        switch asked {
+        switch constraint {
         case .within(let periods):
             let flat = AskedTime.mayMeanNowadays(question) ? TimeWeights.flatOfNowadays : TimeWeights.flat
             bonus = { times, score in times.fit(periods) * (flat + TimeWeights.share * score) }
         case .beside(let event, let isBefore):
             guard let days = try days(of: event, view, filter) else { return ranked }
-            // The event's own days belong to both sides: what led to it or came of it is often told with it.
+            // The event's own days count as both before and after, because its causes and consequences are often
+            // recorded with it.
             let isOnSide = { (day: Int) in isBefore ? day <= days.upperBound : day >= days.lowerBound }
             bonus = { times, score in isOnSide(times.written[0]) ? TimeWeights.share * score : 0 }
         case .unknown:
@@ -83,24 +89,28 @@ extension StoreReader {
         let statement = try database.statement(
             "SELECT title, substr(content, 1, \(MemoryTimes.bytesMax)) FROM memories WHERE row = ?1")
         var weighed = ranked
-        for (place, candidate) in ranked.enumerated() {
-            weighed[place].parts.time = 0
+        for (offset, candidate) in ranked.enumerated() {
+            weighed[offset].parts.time = 0
             guard let created = view.day(of: candidate.row) else { continue }
             var title = ""
             var content = ""
-            if place < TimeBounds.read {
+            if offset < TimeBounds.read {
                 defer { statement.reset() }
                 try statement.bind(1, candidate.row)
-                if try statement.step() { (title, content) = (statement.text(0), statement.text(1)) }
+                if try statement.step() {
+                    title = statement.text(0)
+                    content = statement.text(1)
+                }
             }
             let time = bonus(MemoryTimes(title: title, content: content, created: created), candidate.score)
-            weighed[place].parts.time = time
-            weighed[place].score += time
+            weighed[offset].parts.time = time
+            weighed[offset].score += time
         }
         return weighed.sorted(by: DefaultScoring.isBefore)
     }
 
-    /// When the rows were made that have the event's words; nil unless these are few, match well, and lie close together.
+    /// Dates an event by the creation days of the rows that mention it. Returns nil unless those rows are few, match
+    /// well and are close in time.
     private func days(
         of event: String, _ view: RecallView, _ filter: RowFilter
     ) throws(StoreError) -> ClosedRange<Int>? {
@@ -118,7 +128,7 @@ extension StoreReader {
 }
 
 extension RecallView {
-    /// Of `created_at`, since 1970; nil when that is no timestamp.
+    /// Returns the row's creation day in days since 1970, or nil if `created_at` is not a timestamp.
     fileprivate func day(of row: Int64) -> Int? {
         guard let created = directory.packed(row)?.created, created != RowDirectory.unknown else { return nil }
         return CalendarDate(packed: created).number

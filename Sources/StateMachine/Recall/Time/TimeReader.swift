@@ -1,29 +1,30 @@
-// Finds the times that English prose mentions, and the days that they stand for.
+// Finds time expressions in English prose and resolves them to ranges of days.
 //
-// `WrittenTime` reads a field that holds one time and nothing else; this looks into sentences. It leaves out what may
-// be something else (*May* alone, `1/2/2026`, `INC-2026-04`), because a time that is missed only loses a bonus.
+// Unlike `WrittenTime`, which parses a field that contains only a time, this searches whole sentences. It skips
+// ambiguous forms (*May* alone, `1/2/2026`, `INC-2026-04`), because a missed time only loses a ranking bonus.
 
+/// A time expression found in a text.
 struct TimeMention: Hashable {
     enum Kind: Hashable {
-        /// It has a year.
+        /// It includes a year.
         case absolute
-        /// It counts from the day on which it was said.
+        /// It is relative to the day on which the text was written.
         case relative
-        /// *In May*: the days are those of the nearest May, but any other may be meant.
+        /// *In May*: `days` is the nearest May, but any year's May could be meant.
         case yearly
-        /// *On Friday*: the days are those of the last one, but every Friday may be meant.
+        /// *On Friday*: `days` is the most recent Friday, but any Friday could be meant.
         case weekly
     }
-    /// Since 1970.
+    /// The days that it refers to, counted from 1970.
     var days: ClosedRange<Int>
     var kind: Kind
-    /// Its place among the tokens of the text.
+    /// Its range in the text's tokens.
     var tokens: Range<Int>
 }
 
 struct TimeReader {
     let tokens: [TimeToken]
-    /// The day on which the text was said.
+    /// The day on which the text was written, which relative expressions are resolved against.
     let today: Int
     private let date: CalendarDate
 
@@ -33,33 +34,33 @@ struct TimeReader {
         date = CalendarDate(number: today)
     }
 
-    /// From left to right; no two share a token.
+    /// All time expressions, from left to right and without overlaps.
     var mentions: [TimeMention] {
         var found: [TimeMention] = []
-        var place = 0
-        while place < tokens.count {
-            let mention = mention(at: place)
+        var position = 0
+        while position < tokens.count {
+            let mention = mention(at: position)
             if let mention { found.append(mention) }
-            place = mention?.tokens.upperBound ?? place + 1
+            position = mention?.tokens.upperBound ?? position + 1
         }
         return found
     }
 
-    /// An empty token beyond both ends.
-    subscript(place: Int) -> TimeToken { tokens.indices.contains(place) ? tokens[place] : TimeToken() }
+    /// Returns the token at `position`, or an empty token if it is out of bounds.
+    subscript(position: Int) -> TimeToken { tokens.indices.contains(position) ? tokens[position] : TimeToken() }
 
-    func mention(at place: Int) -> TimeMention? {
-        // Few tokens can begin a time, and trying every form on the others was most of the cost of a long memory.
-        let opener = self[place]
+    func mention(at position: Int) -> TimeMention? {
+        // Reject most tokens early. Trying every pattern on every token would dominate the cost for a long memory.
+        let opener = self[position]
         guard opener.number != nil || Self.openers.contains(opener.word) else { return nil }
-        // What is tied to the token before is part of a name or a number, but for *mid-May* and `8 May,2023`.
-        if let tie = self[place].tie, tie != UInt8(ascii: ","), self[place - 1].word != "mid" { return nil }
-        return numericDate(at: place) ?? daySpan(at: place) ?? namedDate(at: place) ?? partOfMonth(at: place)
-            ?? monthOrSeason(at: place)
-            ?? year(at: place) ?? nearDay(at: place) ?? ago(at: place) ?? stretch(at: place) ?? shifted(at: place)
+        // A token joined to the previous one is part of a name or number, except in *mid-May* and `8 May,2023`.
+        if let tie = self[position].tie, tie != UInt8(ascii: ","), self[position - 1].word != "mid" { return nil }
+        return numericDate(at: position) ?? daySpan(at: position) ?? namedDate(at: position)
+            ?? partOfMonth(at: position) ?? monthOrSeason(at: position) ?? year(at: position) ?? nearDay(at: position)
+            ?? ago(at: position) ?? stretch(at: position) ?? shifted(at: position)
     }
 
-    /// Every word with which one of the forms below begins.
+    /// All words that can start one of the patterns below.
     private static let openers: Set<String> = {
         var words: Set<String> = ["today", "tonight", "yesterday", "tomorrow", "day", "on", "since"]
         words.formUnion(TimeToken.namesAndCounts)
@@ -69,58 +70,59 @@ struct TimeReader {
         return words
     }()
 
-    // MARK: by the calendar
+    // MARK: calendar dates
 
     /// `2023-05-08`, `2023/5/8` and `2023-05`.
-    private func numericDate(at place: Int) -> TimeMention? {
-        let second = self[place + 1]
-        let third = self[place + 2]
-        guard let year = self[place].year, let tie = second.tie, "-/".utf8.contains(tie), second.digits <= 2,
+    private func numericDate(at position: Int) -> TimeMention? {
+        let second = self[position + 1]
+        let third = self[position + 2]
+        guard let year = self[position].year, let tie = second.tie, "-/".utf8.contains(tie), second.digits <= 2,
             let month = second.number, (1...12).contains(month)
         else { return nil }
         guard third.tie == tie else {
             let days = CalendarDate(year: year, month: month).months()
-            return second.digits == 2 ? TimeMention(days: days, kind: .absolute, tokens: place..<(place + 2)) : nil
+            return second.digits == 2
+                ? TimeMention(days: days, kind: .absolute, tokens: position..<(position + 2)) : nil
         }
         let date = CalendarDate(year: year, month: month, day: third.number ?? 0)
         guard date.exists else { return nil }
-        return TimeMention(days: date.number...date.number, kind: .absolute, tokens: place..<(place + 3))
+        return TimeMention(days: date.number...date.number, kind: .absolute, tokens: position..<(position + 3))
     }
 
     /// *8 May 2023*, *the 8th of May*, *May 8, 2023*.
-    func namedDate(at place: Int) -> TimeMention? {
-        let isMonthFirst = self[place].number == nil
-        let dayPlace = isMonthFirst ? place + 1 : place
-        guard let day = self[dayPlace].number, self[dayPlace].digits <= 2 else { return nil }
-        var end = dayPlace + 1
+    func namedDate(at position: Int) -> TimeMention? {
+        let isMonthFirst = self[position].number == nil
+        let dayPosition = isMonthFirst ? position + 1 : position
+        guard let day = self[dayPosition].number, self[dayPosition].digits <= 2 else { return nil }
+        var end = dayPosition + 1
         let isOrdinal = self[end].tie == 0 && ["st", "nd", "rd", "th"].contains(self[end].word)
         if isOrdinal { end += 1 }
         if !isMonthFirst, self[end].word == "of" { end += 1 }
-        let name = isMonthFirst ? self[place] : self[end]
+        let name = isMonthFirst ? self[position] : self[end]
         if !isMonthFirst { end += 1 }
         guard let month = name.month else { return nil }
         let year = self[end].year
-        // *5 may fail*, *Jan 3 times*.
+        // Avoid false positives such as *5 may fail* and *Jan 3 times*.
         let isDoubtful = name.isShortMonth || ["may", "march"].contains(name.word)
-        let isLed = self[place - 1].word == "on" || (name.isCapital && !name.isShortMonth)
+        let isLed = self[position - 1].word == "on" || (name.isCapital && !name.isShortMonth)
         guard year != nil || isOrdinal || isLed || !isDoubtful else { return nil }
         let date = CalendarDate(year: year ?? nearestYear(month: month), month: month, day: day)
         guard date.exists else { return nil }
         return TimeMention(
             days: date.number...date.number, kind: year == nil ? .yearly : .absolute,
-            tokens: place..<(year == nil ? end : end + 1))
+            tokens: position..<(year == nil ? end : end + 1))
     }
 
     /// *The first week of May 2023*, *the end of June*, *mid-July*.
-    private func partOfMonth(at place: Int) -> TimeMention? {
-        let isWeek = [.week, .weekend].contains(self[place + 1].unit)
-        guard let part = (isWeek ? Self.weeksOfMonth : Self.partsOfMonth)[self[place].word] else { return nil }
-        var start = place + (isWeek ? 2 : 1)
+    private func partOfMonth(at position: Int) -> TimeMention? {
+        let isWeek = [.week, .weekend].contains(self[position + 1].unit)
+        guard let part = (isWeek ? Self.weeksOfMonth : Self.partsOfMonth)[self[position].word] else { return nil }
+        var start = position + (isWeek ? 2 : 1)
         if ["of", "in"].contains(self[start].word) { start += 1 }
         guard self[start].month != nil, var mention = monthOrSeason(at: start, isLed: true) else { return nil }
         let first = mention.days.lowerBound - 1
         mention.days = ((first + part.lowerBound)...(first + part.upperBound)).clamped(to: mention.days)
-        mention.tokens = place..<mention.tokens.upperBound
+        mention.tokens = position..<mention.tokens.upperBound
         return mention
     }
 
@@ -132,104 +134,106 @@ struct TimeReader {
     private static let leads: Set<String> = ["in", "during", "since", "until", "before", "after", "between"]
 
     /// *May 2023*, *the summer of 2022*, *in May*, *in May last year*.
-    private func monthOrSeason(at place: Int, isLed: Bool = false) -> TimeMention? {
-        let token = self[place]
+    private func monthOrSeason(at position: Int, isLed: Bool = false) -> TimeMention? {
+        let token = self[position]
         guard let month = token.month ?? token.season else { return nil }
         let length = token.month == nil ? 3 : 1
-        let next = self[place + 1].word == "of" ? place + 2 : place + 1
+        let next = self[position + 1].word == "of" ? position + 2 : position + 1
         func mention(_ year: Int, _ kind: TimeMention.Kind, end: Int) -> TimeMention {
-            TimeMention(days: CalendarDate(year: year, month: month).months(length), kind: kind, tokens: place..<end)
+            TimeMention(days: CalendarDate(year: year, month: month).months(length), kind: kind, tokens: position..<end)
         }
         if let year = self[next].year { return mention(year, .absolute, end: next + 1) }
         if let step = Self.steps[self[next].word], self[next + 1].word == "year" {
             return mention(date.year + step, .relative, end: next + 2)
         }
-        // *After the fall* is no season.
-        let lead = self[place - 1].word == "the" && token.month == nil ? self[place - 2] : self[place - 1]
+        // *After the fall* does not refer to a season.
+        let lead = self[position - 1].word == "the" && token.month == nil ? self[position - 2] : self[position - 1]
         let hasLead = token.month == nil ? ["in", "during"].contains(lead.word) : Self.leads.contains(lead.word)
-        let endsSpan = token.month != nil && ["and", "to"].contains(lead.word) && self[place - 2].month != nil
-        let beginsSpan = token.month != nil && isFromTo(at: place) && self[place + 2].month != nil
+        let endsSpan = token.month != nil && ["and", "to"].contains(lead.word) && self[position - 2].month != nil
+        let beginsSpan = token.month != nil && isFromTo(at: position) && self[position + 2].month != nil
         guard isLed || hasLead || beginsSpan || endsSpan, token.month == nil || !token.isShortMonth else { return nil }
-        return mention(nearestYear(month: month), .yearly, end: place + 1)
+        return mention(nearestYear(month: month), .yearly, end: position + 1)
     }
 
-    /// Whether the token stands between *from* and *to*.
-    private func isFromTo(at place: Int) -> Bool {
-        self[place - 1].word == "from" && ["to", "until"].contains(self[place + 1].word)
+    /// Whether the token is between *from* and *to* or *until*.
+    private func isFromTo(at position: Int) -> Bool {
+        self[position - 1].word == "from" && ["to", "until"].contains(self[position + 1].word)
     }
 
     /// *In 2023*, and both ends of *from 2020 to 2022*.
-    private func year(at place: Int) -> TimeMention? {
-        guard let year = self[place].year, self[place + 1].tie == nil else { return nil }
-        let lead = self[place - 1].word
-        let beginsSpan = isFromTo(at: place) && self[place + 2].year != nil
-        let followsSpanStart = self[place - 2].year != nil && ["between", "from"].contains(self[place - 3].word)
+    private func year(at position: Int) -> TimeMention? {
+        guard let year = self[position].year, self[position + 1].tie == nil else { return nil }
+        let lead = self[position - 1].word
+        let beginsSpan = isFromTo(at: position) && self[position + 2].year != nil
+        let followsSpanStart = self[position - 2].year != nil && ["between", "from"].contains(self[position - 3].word)
         let endsSpan = followsSpanStart && ["and", "to"].contains(lead)
         guard Self.leads.contains(lead) || beginsSpan || endsSpan else { return nil }
         let days = CalendarDate(year: year, month: 1).months(12)
-        return TimeMention(days: days, kind: .absolute, tokens: place..<(place + 1))
+        return TimeMention(days: days, kind: .absolute, tokens: position..<(position + 1))
     }
 
-    /// People speak of the past more than of the future: a month is one of the next three, or else a past one.
+    /// Chooses the year for a month given without one. People refer to the past more than the future, so the month is
+    /// taken as upcoming only if it is one of the next three.
     private func nearestYear(month: Int) -> Int {
         let ahead = CalendarDate.remainder(month - date.month, 12)
         let shift = ahead <= 3 ? ahead : ahead - 12
         return date.year + (date.month + shift - month) / 12
     }
 
-    // MARK: from today
+    // MARK: relative dates
 
     private static let steps = ["last": -1, "previous": -1, "past": -1, "this": 0, "next": 1]
 
     /// *Yesterday*, *last night*, *on Friday*.
-    private func nearDay(at place: Int) -> TimeMention? {
+    private func nearDay(at position: Int) -> TimeMention? {
         func day(_ offset: Int, length: Int = 1, _ kind: TimeMention.Kind = .relative) -> TimeMention {
-            TimeMention(days: (today + offset)...(today + offset), kind: kind, tokens: place..<(place + length))
+            TimeMention(days: (today + offset)...(today + offset), kind: kind, tokens: position..<(position + length))
         }
-        switch (self[place].word, self[place + 1].word) {
+        switch (self[position].word, self[position + 1].word) {
         case ("today", _), ("tonight", _): return day(0)
         case ("yesterday", _): return day(-1)
         case ("tomorrow", _): return day(1)
         case ("last", "night"): return day(-1, length: 2)
         case ("this", "morning"), ("this", "afternoon"), ("this", "evening"): return day(0, length: 2)
-        case ("day", "before") where self[place + 2].word == "yesterday": return day(-2, length: 3)
-        case ("day", "after") where self[place + 2].word == "tomorrow": return day(2, length: 3)
+        case ("day", "before") where self[position + 2].word == "yesterday": return day(-2, length: 3)
+        case ("day", "after") where self[position + 2].word == "tomorrow": return day(2, length: 3)
         case ("on", _), ("since", _):
-            guard let weekday = self[place + 1].weekday else { return nil }
+            guard let weekday = self[position + 1].weekday else { return nil }
             var mention = day(-CalendarDate.remainder(CalendarDate.weekday(of: today) - weekday, 7), .weekly)
-            mention.tokens = (place + 1)..<(place + 2)
+            mention.tokens = (position + 1)..<(position + 2)
             return mention
         default: return nil
         }
     }
 
     /// *Three days ago*, *a couple of weeks ago*.
-    private func ago(at place: Int) -> TimeMention? {
-        let next = self[place + 1].word == "of" ? place + 2 : place + 1
-        guard self[next + 1].word == "ago", let count = self[place].count, let unit = self[next].unit else {
+    private func ago(at position: Int) -> TimeMention? {
+        let next = self[position + 1].word == "of" ? position + 2 : position + 1
+        guard self[next + 1].word == "ago", let count = self[position].count, let unit = self[next].unit else {
             return nil
         }
         let days = days(of: unit, -count.upperBound).lowerBound...days(of: unit, -count.lowerBound).upperBound
-        return TimeMention(days: days, kind: .relative, tokens: place..<(next + 2))
+        return TimeMention(days: days, kind: .relative, tokens: position..<(next + 2))
     }
 
-    /// *The last ten days* and *the past week* reach until today.
-    private func stretch(at place: Int) -> TimeMention? {
-        guard ["last", "past"].contains(self[place].word) else { return nil }
-        let count = self[place + 1].count
-        var next = count == nil ? place + 1 : place + 2
+    /// Parses periods that end today, such as *the last ten days* and *the past week*.
+    private func stretch(at position: Int) -> TimeMention? {
+        guard ["last", "past"].contains(self[position].word) else { return nil }
+        let count = self[position + 1].count
+        var next = count == nil ? position + 1 : position + 2
         if count != nil, self[next].word == "of" { next += 1 }
-        guard count != nil || self[place].word == "past" || self[place - 1].word == "the", self[next + 1].word != "of",
+        guard count != nil || self[position].word == "past" || self[position - 1].word == "the",
+            self[next + 1].word != "of",
             let unit = self[next].unit, let length = [.day: 1, .week: 7, .month: 31, .year: 366][unit]
         else { return nil }
         let days = (today - length * (count?.upperBound ?? 1))...today
-        return TimeMention(days: days, kind: .relative, tokens: place..<(next + 1))
+        return TimeMention(days: days, kind: .relative, tokens: position..<(next + 1))
     }
 
-    /// *Last week*, *this summer*, *next Friday*. *The last week of the trip* is none of them.
-    private func shifted(at place: Int) -> TimeMention? {
-        let token = self[place + 1]
-        guard let step = Self.steps[self[place].word], !token.followsStop, self[place + 2].word != "of" else {
+    /// Parses *last week*, *this summer* and *next Friday*, but not *the last week of the trip*.
+    private func shifted(at position: Int) -> TimeMention? {
+        let token = self[position + 1]
+        guard let step = Self.steps[self[position].word], !token.followsStop, self[position + 2].word != "of" else {
             return nil
         }
         let days: ClosedRange<Int>
@@ -240,8 +244,10 @@ struct TimeReader {
             let day = today + offset + (step != 0 && offset * step <= 0 ? 7 * step : 0)
             days = day...day
         } else if let month = token.month ?? token.season, token.month == nil || !token.isShortMonth {
-            // *This may fail.*
-            guard token.word != "may" || token.isCapital || step != 0, self[place + 2].year == nil else { return nil }
+            // *This may fail* does not refer to the month.
+            guard token.word != "may" || token.isCapital || step != 0, self[position + 2].year == nil else {
+                return nil
+            }
             let length = token.month == nil ? 3 : 1
             let all = (-2...2).map { CalendarDate(year: date.year + $0, month: month).months(length) }
             let chosen =
@@ -250,10 +256,10 @@ struct TimeReader {
         } else {
             return nil
         }
-        return TimeMention(days: days, kind: .relative, tokens: place..<(place + 2))
+        return TimeMention(days: days, kind: .relative, tokens: position..<(position + 2))
     }
 
-    /// The day, week, month or year that lies so many after the present one. Weeks begin on Monday.
+    /// Returns the day, week, month or year that is `count` units after the current one. Weeks begin on Monday.
     private func days(of unit: TimeToken.Unit, _ count: Int) -> ClosedRange<Int> {
         let monday = today - CalendarDate.weekday(of: today) + 7 * count
         return switch unit {

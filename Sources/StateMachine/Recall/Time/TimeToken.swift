@@ -1,19 +1,19 @@
-/// A text cut into words and numbers, for finding the times that it mentions.
+/// A word or number of a text, as tokenized for finding time expressions.
 struct TimeToken {
     enum Unit { case day, week, weekend, month, year }
 
-    /// In lower case. Empty for a number, and for a word with letters beyond ASCII.
+    /// The lowercased word. It is empty for a number and for a word with non-ASCII letters.
     var word = ""
-    /// Of at most four digits.
+    /// The value of a number with at most four digits.
     var number: Int?
     var digits = 0
     var isCapital = false
-    /// What ties it to the token before: the byte between them, as in `2023-05` or `v1.2`, or 0 when there is none,
-    /// as in `5th`. nil when a blank or several bytes stand between.
+    /// The single byte that joins this token to the previous one, as in `2023-05` or `v1.2`, or 0 if they are adjacent,
+    /// as in `5th`. It is nil if whitespace or several bytes separate them.
     var tie: UInt8?
-    /// Whether the sentence or a part of it ends before this token.
+    /// Whether a sentence or clause ends before this token.
     var followsStop = false
-    /// Its bytes in the text.
+    /// The token's byte range in the text.
     var bytes = 0..<0
 
     static func all(in text: some Sequence<UInt8>) -> [TimeToken] {
@@ -40,38 +40,41 @@ struct TimeToken {
             if !tokens.isEmpty, gap.count <= 1, gap.allSatisfy({ $0 > 0x20 }) { token.tie = gap.first ?? 0 }
             token.followsStop = token.tie == nil && gap.contains { ",.;:?!\n".utf8.contains($0) }
             tokens.append(token)
-            (start, gapStart) = (end, end)
+            start = end
+            gapStart = end
         }
         return tokens
     }
 
-    /// false for a letter, nil for what separates. Bytes beyond ASCII are letters, so that *mañana* is one word.
+    /// Returns true for a digit, false for a letter and nil for a separator. Non-ASCII bytes count as letters, so that
+    /// *mañana* is one word.
     private static func isDigit(_ byte: UInt8) -> Bool? {
         if byte &- 0x30 < 10 { return true }
         return (byte | 0x20) &- 0x61 < 26 || byte >= 0x80 ? false : nil
     }
 
-    /// Cuts at most so many bytes of a text. Typographic quotes, dashes and blanks separate as plain ones do.
+    /// Tokenizes the first `bytesMax` bytes of a text. Typographic quotes, dashes and spaces are treated as separators.
     static func all(in text: String, bytesMax: Int) -> [TimeToken] {
         var bytes = Array(text.utf8.prefix(bytesMax))
-        for place in bytes.indices {
-            let isMark = bytes[place...].starts(with: [0xE2, 0x80]) && place + 2 < bytes.count
-            let length = isMark ? 3 : bytes[place...].starts(with: [0xC2, 0xA0]) ? 2 : 0
-            for offset in 0..<length { bytes[place + offset] = 0x20 }
+        for position in bytes.indices {
+            let isMark = bytes[position...].starts(with: [0xE2, 0x80]) && position + 2 < bytes.count
+            let length = isMark ? 3 : bytes[position...].starts(with: [0xC2, 0xA0]) ? 2 : 0
+            for offset in 0..<length { bytes[position + offset] = 0x20 }
         }
         return all(in: bytes)
     }
 
     var year: Int? { number.flatMap { digits == 4 && (1900...2199).contains($0) ? $0 : nil } }
-    /// From 1, by its name or the usual short form.
+    /// The month that the word names or abbreviates, starting at 1.
     var month: Int? { Self.months[word] }
     var isShortMonth: Bool { word == "sept" || (word.utf8.count == 3 && word != "may") }
-    /// 0 is Monday.
+    /// The weekday that the word names, where 0 is Monday.
     var weekday: Int? { Self.weekdays[word] }
-    /// The month in which it begins, north of the equator. Winter begins in the year before the one it is named after.
+    /// The first month of the named season in the northern hemisphere. Winter is 0, meaning December of the previous
+    /// year.
     var season: Int? { Self.seasons[word] }
     var unit: Unit? { Self.units[word] }
-    /// How many it stands for: *few* is 2 to 5.
+    /// The quantity that the token expresses. For example, *few* is 2 to 5.
     var count: ClosedRange<Int>? { number.map { $0...$0 } ?? Self.counts[word] }
 
     /// The words that have a `month`, a `season` or a `count`.
@@ -80,9 +83,9 @@ struct TimeToken {
     private static let months: [String: Int] = {
         let names = "january february march april may june july august september october november december"
         var months = ["sept": 9]
-        for (place, name) in names.split(separator: " ").enumerated() {
-            months[String(name)] = place + 1
-            months[String(name.prefix(3))] = place + 1
+        for (offset, name) in names.split(separator: " ").enumerated() {
+            months[String(name)] = offset + 1
+            months[String(name.prefix(3))] = offset + 1
         }
         return months
     }()
@@ -98,8 +101,8 @@ struct TimeToken {
     private static let counts: [String: ClosedRange<Int>] = {
         var counts = ["a": 1...1, "couple": 2...3, "few": 2...5, "several": 2...7]
         let names = "one two three four five six seven eight nine ten eleven twelve"
-        for (place, name) in names.split(separator: " ").enumerated() {
-            counts[String(name)] = (place + 1)...(place + 1)
+        for (offset, name) in names.split(separator: " ").enumerated() {
+            counts[String(name)] = (offset + 1)...(offset + 1)
         }
         return counts
     }()
