@@ -1,6 +1,6 @@
 /// The cluster time that a majority of the voters' clocks agree on.
 ///
-/// The leader starts a round, and each voter reports its clock through the log. This type never reads a clock itself,
+/// Any node can start a round, and each voter reports its clock through the log. This type never reads a clock itself,
 /// and never trusts a single clock when there are several voters.
 public struct AgreedTime: Hashable, Sendable {
     /// One voter's clock reading.
