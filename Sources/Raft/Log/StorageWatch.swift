@@ -1,10 +1,8 @@
-/// Decides from the free space whether a node still takes new entries.
+/// Decides from the reported free space whether a node accepts new entries, using a low and a resume watermark.
 ///
-/// A log that meets the end of the disk cannot even take a vote until there is room. Long before that the node
-/// refuses what is new; what it accepted, its votes and its truncations go on into the segments that are ready.
-///
-/// This code owns the two marks, and the state between them. It must never call the space enough while it is only just
-/// more than too little, or ask the disk itself.
+/// A log on a full disk cannot even persist a vote, so the node rejects new entries well before that. Votes,
+/// truncations and entries already accepted are still written to the preallocated segments. The gap between the two
+/// watermarks prevents flapping. This type does no I/O.
 struct StorageWatch: Hashable, Sendable {
     let lowMarkBytes: UInt64
     let roomMarkBytes: UInt64
@@ -15,11 +13,13 @@ struct StorageWatch: Hashable, Sendable {
         self.roomMarkBytes = max(options.lowMarkBytes, options.roomMarkBytes)
     }
 
+    /// Updates the state from a new measurement.
+    ///
     /// - Parameters:
-    ///   - freeBytes: what the file system says; nil when it did not tell. Then what the disk took or refused decides.
-    ///   - sparesReady: whether all segment files that should be ready are.
-    ///   - spareRefused: whether the disk has just refused one.
-    /// - Returns: the new state, when it changed.
+    ///   - freeBytes: the free space, or nil if unknown. In that case the other two parameters decide.
+    ///   - sparesReady: whether all spare and reserve segments are allocated.
+    ///   - spareRefused: whether allocating a segment has just failed for lack of space.
+    /// - Returns: the new value of `isLow`, or nil if it did not change.
     mutating func observe(freeBytes: UInt64?, sparesReady: Bool, spareRefused: Bool) -> Bool? {
         let free = freeBytes ?? UInt64.max
         let next = isLow ? !(free >= roomMarkBytes && sparesReady) || spareRefused : free < lowMarkBytes || spareRefused
@@ -28,10 +28,10 @@ struct StorageWatch: Hashable, Sendable {
         return next
     }
 
-    /// While the space is low nothing takes more of it: not before the mark is passed at which entries come again.
+    /// Returns whether a spare may be allocated. While space is low, that waits until the resume watermark is reached.
     func mayPrepareSpare(freeBytes: UInt64?) -> Bool {
         guard isLow else { return true }
-        // Where nobody tells, trying is the only way to find out; a refused spare costs nothing.
+        // If the free space is unknown, the only test is to try. A failed allocation is harmless.
         return (freeBytes ?? UInt64.max) >= roomMarkBytes
     }
 }

@@ -1,14 +1,14 @@
 import Failpoint
 
-/// Appending: requests become records, records become one write and one sync.
+/// Appending: encodes requests as records and makes them durable with one write and one sync.
 ///
-/// This code must never report success before the sync that covers it, or go on after an error.
+/// Success is reported only after the sync, and any error stops the log.
 extension WriteAheadLog {
     /// Makes all requests durable, in order, normally with one write and one sync (more when they exceed
     /// `batchBytesMax` or replace the whole log).
     ///
-    /// - Throws: any error is final: nothing of the batch may be acknowledged, the object refuses every later call, and
-    ///   the caller has to stop the process.
+    /// - Throws: any error is fatal. Nothing in the batch may be acknowledged, the log rejects all later calls, and the
+    ///   caller must stop the process.
     public func append(_ requests: [PersistRequest]) throws(LogError) {
         try requireRunning()
         do throws(LogError) {
@@ -20,8 +20,8 @@ extension WriteAheadLog {
         }
     }
 
-    /// Writes down that everything so far is durable. Worth a call when the log falls silent: until the next write the
-    /// last batch is the one place where recovery cannot tell an interrupted write from later damage.
+    /// Appends a record that marks all earlier data as durable. Call it when the log becomes idle: until another write
+    /// follows, recovery cannot distinguish later damage to the last batch from an interrupted write.
     public func markDurable() throws(LogError) {
         try appendRecord(.mark(durable: state.lastIndex))
     }
@@ -41,7 +41,7 @@ extension WriteAheadLog {
         }
     }
 
-    /// A batch that grows, with the state that will hold once it is durable.
+    /// A batch being built, and the log state that will hold once it is durable.
     private struct PendingBatch {
         var batch = RecordBatch()
         var state: LogState
@@ -75,7 +75,8 @@ extension WriteAheadLog {
         }
     }
 
-    /// Where the record that begins with entry `start` ends: about `recordBytesTarget` bytes, at least one entry.
+    /// Returns the end offset in `entries` of the record that starts at `start`. A record has about `recordBytesTarget`
+    /// bytes and at least one entry.
     private func recordEnd(_ entries: [Entry], from start: Int) throws(LogError) -> Int {
         var bytes = 0
         var end = start
@@ -108,11 +109,11 @@ extension WriteAheadLog {
         pending.batch.add(record)
     }
 
-    /// One write, one sync. Afterwards the pending state is the durable one.
+    /// Writes and syncs the pending batch, then adopts its state as the durable state.
     private func flush(_ pending: inout PendingBatch) throws(LogError) {
         guard !pending.batch.isEmpty else { return }
-        let room = segments[segments.count - 1].header.segmentBytes - writeOffset
-        if UInt64(pending.batch.storedBytes) > room { try beginSegment(state, isReset: false) }
+        let remaining = segments[segments.count - 1].header.segmentBytes - writeOffset
+        if UInt64(pending.batch.storedBytes) > remaining { try beginSegment(state, isReset: false) }
         let segment = segments[segments.count - 1]
         let encoded = pending.batch.encode(
             atBytes: writeOffset, chain: chain, seed: segment.header.checksumSeed,
@@ -142,7 +143,7 @@ extension WriteAheadLog {
             file: "\(disk.path)/\(segment.fileName)", neededBytes: UInt64(options.segmentBytes), freeBytes: free)
     }
 
-    /// A batch never straddles two files, and a segment is begun only when everything before it is durable.
+    /// Starts a new segment. Everything before it must already be durable, and a batch never spans two segments.
     func beginSegment(_ state: LogState, isReset: Bool) throws(LogError) {
         let header = SegmentHeader(
             sequence: segments[segments.count - 1].header.sequence + 1, salt: options.makeSalt(), identity: identity,
@@ -152,7 +153,8 @@ extension WriteAheadLog {
         writeOffset = UInt64(SegmentHeader.pageBytes)
     }
 
-    /// A snapshot replaced everything: the header of a new segment says so, whole or not at all; then the old files go.
+    /// Replaces the log with a snapshot position. The header of a new segment records the reset atomically, and then
+    /// the old segments are removed.
     private func reset(to position: LogPosition) throws(LogError) {
         var after = state
         after.reset(to: position)

@@ -1,26 +1,30 @@
 import Failpoint
 
-/// Cutting the front of the log off once the state machine's checkpoint covers it.
+/// Compaction: removes the prefix of the log that the state machine's checkpoint covers.
 ///
-/// This code owns the removal of files. It must never remove one before the record that makes it superfluous is
-/// durable, or out of order: oldest first, each removal durable before the next (catalogue bugs 60, 64).
+/// A file is removed only after the record that makes it obsolete is durable. Files are removed oldest first, and each
+/// removal is durable before the next (catalogue bugs 60, 64).
 extension WriteAheadLog {
-    /// Moves the base to `position` and removes the segments that hold nothing beyond it. Doing it again is harmless.
+    /// Moves the base to `position` and removes the segments that have no later entries. It is idempotent.
     ///
     /// - Parameter position: an entry of this log; everything up to it must be durable in the state machine.
-    /// - Throws: `LogError.invalidRequest` when the log has no such entry (nothing was changed then); anything else is
-    ///   final as for `append`.
+    /// - Throws: `LogError.invalidRequest` if the log has no such entry, in which case nothing changes. Any other error
+    ///   is fatal, as for `append`.
     public func compact(through position: LogPosition) throws(LogError) {
         try requireRunning()
         guard position.index > state.base.index else {
-            // The base is there already, but the removal may have been cut short by a crash.
+            // The base has already moved, but a crash may have interrupted the removal of files.
             do throws(LogError) { try removeUnusedSegments() } catch { throw stop(error) }
             return
         }
         guard let term = state.term(at: position.index), term == position.term else {
             throw .invalidRequest(
-                reason: "the log holds \(state.base.index.rawValue)…\(state.lastIndex.rawValue) and cannot be cut at "
-                    + "\(position)")
+                reason:
+                    """
+                    the log holds \(state.base.index.rawValue)…\(state.lastIndex.rawValue) and cannot be compacted \
+                    through \(position)
+                    """
+            )
         }
         try appendRecord(.base(position))
         do throws(LogError) { try removeUnusedSegments() } catch { throw stop(error) }

@@ -1,11 +1,12 @@
-/// Reading entries back, for followers that lag and for the start of a node.
+/// Reads entries from disk for lagging followers and at startup.
 ///
-/// This code must never return an entry whose checksum, index or place is wrong.
+/// It never returns an entry with a wrong checksum, index or file offset.
 extension WriteAheadLog {
-    /// Entries `from`…`through`, cut after `bytesMax` bytes (`Entry.costBytes`); the first one is always included.
+    /// Returns the entries `from`…`through`, up to a total `Entry.costBytes` of `bytesMax`. The first entry is always
+    /// included.
     ///
-    /// - Throws: `.notInLog` when `from` or `through` is outside the log; `.corrupt` when bytes that were once verified
-    ///   no longer are: the caller has to stop the process.
+    /// - Throws: `.notInLog` if `from` or `through` is outside the log, or `.corrupt` if previously verified data is
+    ///   now invalid. After `.corrupt` the caller must stop the process.
     public func entries(from: LogIndex, through: LogIndex, bytesMax: Int) throws(LogError) -> [Entry] {
         try requireRunning()
         guard from >= firstIndex, from <= through, through <= lastIndex else {
@@ -42,7 +43,7 @@ extension WriteAheadLog {
     }
 }
 
-/// Walks the entry records of one stretch of a segment.
+/// Iterates over the entry records of one extent of a segment.
 struct EntryReader {
     private let segment: LogSegment
     private let seed: UInt32
@@ -60,16 +61,16 @@ struct EntryReader {
         self.endOffset = endOffset
     }
 
-    /// The entries of the next record that has any, and the bytes their payloads stand in.
+    /// Returns the entries of the next entries record, and the buffer that contains their payloads.
     mutating func nextEntries(expecting index: LogIndex) throws(LogError) -> ([StoredEntry], [UInt8]) {
         while offset < endOffset {
             try fill(RecordHeader.encodedBytes)
-            let place = Int(offset - windowOffset)
-            guard let header = RecordHeader.load(window, at: place, fileOffset: offset, seed: seed) else {
-                throw corrupt(index, "a record that was valid before no longer is")
+            let headerStart = Int(offset - windowOffset)
+            guard let header = RecordHeader.load(window, at: headerStart, fileOffset: offset, seed: seed) else {
+                throw corrupt(index, "a previously valid record is now invalid")
             }
             guard UInt64(header.storedBytes) <= endOffset - offset else {
-                throw corrupt(index, "the record reaches beyond the records written")
+                throw corrupt(index, "the record extends past the end of the written records")
             }
             let isEntries = header.type == RecordType.entries.rawValue
             guard isEntries else {

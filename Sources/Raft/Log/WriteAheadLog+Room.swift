@@ -1,22 +1,22 @@
-/// Finds room before anything is written. An append that fails ends the log, but one that has not begun can wait.
+/// Reserves disk space before writing. A failed append stops the log, but an append that has not started can wait.
 extension WriteAheadLog {
     /// A record's header and padding take at most this much.
     private static let recordFrameBytes = RecordHeader.encodedBytes + 8
     private static let cutBytes = recordFrameBytes + 16
 
-    /// Removes the segment files that stand ready in a log that is not open, so that a start on a full disk has room.
+    /// Removes the preallocated segment files of a closed log, to free space for starting on a full disk.
     public static func removeSpares(disk: any Disk) throws(DiskError) {
         for name in try disk.list() where SegmentStore.isSpareName(name) { try disk.remove(name) }
     }
 
-    /// Has as many segment files ready as appending `requests` can take.
-    /// - Returns: the disk's refusal if it has no room for them; the log is unharmed then.
+    /// Preallocates as many segment files as appending `requests` may need.
+    /// - Returns: the `.diskFull` error if there is not enough space, in which case the log is still usable.
     func secureRoom(for requests: [PersistRequest]) throws(LogError) -> LogError? {
-        // The record of a cut has to fit behind them, because only a cut gives room back.
+        // Always leave space for a compaction record, because only compaction frees space.
         var bytes = Self.cutBytes
         var resetCount = 0
         for request in requests {
-            // These are its truncation and its hard state.
+            // Allow for the request's truncation and hard state records.
             bytes += 2 * Self.recordFrameBytes + 32
             for entry in request.entries { bytes += Self.recordFrameBytes + EntryBody.fixedBytes + entry.payload.count }
             if request.resetTo != nil { resetCount += 1 }
@@ -31,7 +31,7 @@ extension WriteAheadLog {
         let freshBytes = options.segmentBytes - SegmentHeader.pageBytes
         var count = resetCount
         if bytes > min(restBytes, resetCount > 0 ? freshBytes : .max) {
-            // A batch never straddles two files, but any two files in a row hold more than one could.
+            // A batch never spans two files, but any two consecutive files hold more than one file's capacity.
             count += 2 * (bytes / freshBytes) + 1
         }
         guard count > 0 else { return nil }
@@ -42,10 +42,12 @@ extension WriteAheadLog {
         return nil
     }
 
-    /// Gives the room of all ready files but one to the state machine, without which no read could be answered.
+    /// Deletes all preallocated files but one to free space for the state machine, which must keep applying for reads
+    /// to be served.
     func releaseReserve() throws(LogError) { try store.releaseReserve() }
 
-    /// A cut through the returned index leaves entries of about so many bytes; zero when there are not that many.
+    /// Returns the index through which to compact so that about `bytes` of entries remain, or zero if the log is
+    /// smaller.
     func lastIndex(beforeNewestBytes bytes: UInt64) -> LogIndex {
         var left = bytes
         for extent in extents.extents.reversed() {

@@ -1,9 +1,9 @@
-// The durable log of one node: segmented, checksummed, chained. This file holds its state and how it is opened.
+// A node's write-ahead log, stored in segment files with chained checksums. This file has its state and `open`.
 //
-// This code owns the directory. It must never go on after an error of a write or a sync (the kernel may have dropped
-// the pages, catalogue bug 68), cut damage away that an interrupted write does not explain, or be used from two lanes.
+// The log must stop after any failed write or sync, because the kernel may have dropped the pages (catalogue bug 68).
+// It never truncates damage that an interrupted write cannot explain, and must be used from a single queue.
 
-/// What recovery found.
+/// The state of the log as found by `WriteAheadLog.open`.
 public struct LogRecovery: Hashable, Sendable {
     public var hardState: HardState
     public var base: LogPosition
@@ -11,21 +11,22 @@ public struct LogRecovery: Hashable, Sendable {
     public var lastIndex: LogIndex
     /// Bytes of an interrupted last write that were dropped; 0 when the log ended cleanly.
     public var tornBytes: UInt64
-    /// Where they stood; nil when nothing was dropped.
+    /// The file that contained the dropped bytes, or nil if none were dropped.
     public var tornFile: String?
-    /// The log ends before `knownDurableIndex`: only a snapshot whose log reset was not written yet explains that. The
-    /// caller must compare with the state machine before it serves.
+    /// Whether the log ends before `knownDurableIndex`. That is valid only if a snapshot was installed and the log
+    /// reset was not yet written. The caller must check this against the state machine before serving.
     public var endsBeforeState: Bool
     /// The directory was empty and the log was created.
     public var wasCreated: Bool
-    /// Files whose names disagree with their headers; the headers were believed.
+    /// Files whose names disagree with their headers. Recovery used the headers.
     public var misnamedFiles: [String]
     public var segmentCount: Int
 }
 
+/// The durable Raft log and hard state of one node.
 public final class WriteAheadLog: @unchecked Sendable {
-    // Sendable: after `open` every member is touched only on the log lane of the node, which is serial. `store`, the one
-    // object that other lanes may reach (through `prepareSpare`), is Sendable by itself.
+    // Sendable: after `open`, all members are accessed only on the node's serial log queue. Other queues reach only
+    // `store` (through `prepareSpare`), which is itself Sendable.
     let disk: any Disk
     let identity: LogIdentity
     let options: LogOptions
@@ -33,14 +34,14 @@ public final class WriteAheadLog: @unchecked Sendable {
 
     /// Oldest first; the last one is written to.
     var segments: [LogSegment]
-    /// What is durable.
+    /// The durable state of the log.
     var state: LogState
     var extents: LogExtents
-    /// Where the next batch goes in the last segment.
+    /// The offset of the next batch in the last segment.
     var writeOffset: UInt64
     /// Chain value of the last durable record.
     var chain: UInt32
-    /// The first error; everything after it is refused.
+    /// The first error. Once it is set, all operations are rejected.
     var stopReason: String?
 
     init(
@@ -61,14 +62,14 @@ public final class WriteAheadLog: @unchecked Sendable {
     /// Opens the log in `disk`, or creates one in an empty directory.
     ///
     /// - Parameters:
-    ///   - disk: the directory; locked by its opener, so that no other process writes there.
-    ///   - identity: whose log it has to be. A directory of another node, cluster or incarnation is refused.
-    ///   - options: sizes for what is written from now on; existing segments keep theirs.
-    ///   - knownDurableIndex: an index this log certainly held durably: the applied index of the state machine when it
-    ///     got there by applying, `.zero` when an installed snapshot put it there.
-    ///   - mayCreate: false when the state beside an empty directory is not empty: then a log is missing, and a new one
-    ///     would have forgotten whom the node voted for.
-    /// - Returns: the log, ready to append, and what was found.
+    ///   - disk: the directory. The caller must have locked it against other processes.
+    ///   - identity: the expected identity. A directory of another node, cluster or incarnation is rejected.
+    ///   - options: the sizes for new writes. Existing segments keep their own.
+    ///   - knownDurableIndex: an index that must have been durable in this log. Pass the state machine's applied index
+    ///     if it was reached by applying entries, or `.zero` if it came from a snapshot.
+    ///   - mayCreate: pass false if the state machine is not empty. An empty directory then means that the log was
+    ///     lost, and a new log would not have the node's votes.
+    /// - Returns: the log, ready for appending, and the recovered state.
     /// - Throws: `LogError`; on `.corrupt` nothing was changed.
     public static func open(
         disk: any Disk, identity: LogIdentity, options: LogOptions = LogOptions(), knownDurableIndex: LogIndex = .zero,
@@ -93,23 +94,24 @@ public final class WriteAheadLog: @unchecked Sendable {
     /// Term of the entry at `index`, also for the base; nil outside the log.
     public func term(at index: LogIndex) -> Term? { state.term(at: index) }
 
-    /// Allocates one more segment file ahead of need. Slow (it writes a whole segment of zeros); may be called on any
-    /// lane while the log is in use. A failure harms nothing: the next append that needs a file tries again.
+    /// Preallocates one segment file. It is slow, because it writes a whole segment of zeros, and may be called on any
+    /// queue while the log is in use. A failure is harmless: the next append that needs a file tries again.
     public func prepareSpare() throws(LogError) { try store.prepareSpare() }
 
-    /// Whether `prepareSpare` has something to do: without a spare, the append that fills a segment waits for the next
-    /// one's zeros, and without a reserve a disk that fills up from outside ends the node. Any lane.
+    /// Whether a spare or reserve segment is missing. Without a spare, the append that fills a segment must wait for
+    /// the next one to be zero-filled. Without a reserve, another process that fills the disk can halt the node.
+    /// Thread-safe.
     public var needsSpare: Bool { store.needsSpare }
 
-    /// Segment files that are ready. Any lane.
+    /// The number of preallocated segment files. Thread-safe.
     public var spareCount: Int { store.readyCount }
-    /// What those that are missing will take of the disk.
+    /// The disk space needed to preallocate the missing segment files.
     public var missingSpareBytes: UInt64 { store.missingBytes }
 
-    /// Bytes that the log's file system still has. Any lane.
+    /// Returns the free space on the log's file system. Thread-safe.
     public func freeBytes() throws(DiskError) -> UInt64 { try disk.freeBytes() }
 
-    /// Ends all use of the object; open files are closed. Nothing is written: every append was durable already.
+    /// Closes the files and rejects further use. Nothing is written, because every append is already durable.
     public func close() {
         if stopReason == nil { stopReason = "it was closed" }
         for segment in segments { segment.file.close() }
@@ -119,7 +121,7 @@ public final class WriteAheadLog: @unchecked Sendable {
         if let stopReason { throw .stopped(because: stopReason) }
     }
 
-    /// Remembers the first error for good.
+    /// Stops the log permanently, records the first error and returns `error`.
     func stop(_ error: LogError) -> LogError {
         if stopReason == nil { stopReason = "\(error)" }
         return error

@@ -1,21 +1,21 @@
 import Failpoint
 
-/// Feeds committed entries to the state machine, many in one transaction, and tells who waits for them.
+/// Applies committed entries to the state machine in batches and completes their waiters.
 ///
-/// This code owns the order of apply and snapshot installation, on the apply lane; one queue carries both (catalogue
-/// bug 56). It must never apply an index twice or out of order, or go on after the state machine failed.
+/// Entries and snapshot installations go through the same queue, which fixes their order (catalogue bug 56). An index
+/// is never applied twice or out of order, and nothing is applied after the state machine has failed.
 final class Applier: @unchecked Sendable {
-    // Sendable: the variables are touched only on `lane`; everything else is Sendable.
+    // Sendable: the variables are accessed only on `serialQueue`, and everything else is Sendable.
     enum Work: Sendable {
         case entries([Entry])
-        /// Somebody waits for what is queued: do not wait for more.
+        /// A read is waiting for the queued entries, so apply them without lingering.
         case hurry
         /// The state machine's transaction has been open for long enough.
         case endTransaction
-        /// Another `tidyIntervalNanoseconds` have passed.
+        /// The housekeeping interval (`housekeepingIntervalNanoseconds`) has elapsed.
         case tidy
         case prepareSnapshot(peer: NodeID)
-        /// Make durable what is applied, so that the log can be cut.
+        /// Make the applied state durable, so that the log can be compacted.
         case checkpoint
         case install(identifier: UInt64, totalBytes: UInt64, digest: [UInt8], position: LogPosition)
         case finish(@Sendable () -> Void)
@@ -31,30 +31,31 @@ final class Applier: @unchecked Sendable {
     private let port: Port
     private var applied: LogPosition
     private var bytesSinceCheckpoint = 0
-    /// Entries that wait for company, and since when.
+    /// Entries held back to form a larger batch. The next property is the time at which the first arrived.
     private var gathered: [Entry] = []
     private var gatheredSinceNanoseconds: UInt64 = 0
     private var wakeScheduled = false
     private var isEndScheduled = false
     private var isEndDue = false
-    /// The last pause for want of room; zero once everything has fitted.
+    /// The last backoff after a disk-full error, or zero once all pending entries have been applied.
     private var roomPauseNanoseconds: UInt64 = 0
     private var isPausedForRoom = false
     private var isFinished = false
     private var quiet: QuietWatch
-    /// Entries in the next transaction. After want of room it begins again at one, which may fit where many do not.
+    /// The maximum entries in the next transaction. After a disk-full error it restarts at one, because a single entry
+    /// may still fit.
     private var batchCountMax: Int
-    /// Set for good: nothing is applied, pinned or installed after it.
+    /// Once set, nothing is ever applied, pinned or installed again.
     private var failed = false
 
-    /// Where results go.
+    /// Callbacks that report the applier's results.
     struct Port: Sendable {
         var applied: @Sendable (LogIndex) -> Void
         var snapshot: @Sendable (SnapshotEvent) -> Void
-        /// The state machine is durable up to here; the log may be cut below.
+        /// The state machine is durable through this position, so the log may be compacted up to it.
         var checkpointed: @Sendable (LogPosition) -> Void
         var fail: @Sendable (String) -> Void
-        /// Apply has found no room, or has found it again.
+        /// Apply has run out of disk space or has recovered from that.
         var roomChanged: @Sendable () -> Void = {}
     }
 
@@ -88,10 +89,10 @@ final class Applier: @unchecked Sendable {
             } catch {
                 failed = true
                 gathered = []
-                port.fail("the state machine cannot go on after index \(applied.index): \(error)")
+                port.fail("the state machine failed after index \(applied.index): \(error)")
             }
         }
-        // Whoever stops the node is answered also when there is nothing left to stop.
+        // Complete stop requests even after a failure.
         for case .finish(let done) in taken { done() }
     }
 
@@ -129,7 +130,8 @@ final class Applier: @unchecked Sendable {
         try endTransactionInTime()
     }
 
-    /// An open transaction does no harm while the node runs, but a restart would have to apply its entries again.
+    /// Ends an open transaction after a time limit. Leaving it open is safe, but a restart would have to apply its
+    /// entries again.
     private func endTransactionInTime() throws(StateMachineError) {
         guard !isPausedForRoom else { return }
         if exchange(&isEndDue, with: false), machine.hasOpenTransaction {
@@ -152,14 +154,15 @@ final class Applier: @unchecked Sendable {
         do throws(StateMachineError) {
             guard try machine.tidy() else { return }
         } catch {
-            // Nobody waits for it, so it is simply tried again later.
+            // Housekeeping is optional, so after a disk-full error it is retried later.
             guard error.isWantOfRoom else { throw error }
             return quiet.restart()
         }
         try checkpoint()
     }
 
-    /// Whether it pays to let more entries come before the next transaction; if so, makes sure that this lane wakes.
+    /// Returns true if it is worth lingering for more entries before the next transaction, and schedules a wakeup if
+    /// so.
     private func waitsForMore() -> Bool {
         guard !gathered.isEmpty, options.applyLingerNanosecondsPerWaiter > 0, !machine.hasOpenTransaction else {
             return false
@@ -183,8 +186,8 @@ final class Applier: @unchecked Sendable {
         return true
     }
 
-    /// Applies in transactions of bounded size. Entries at or below what a snapshot already covers are skipped.
-    /// What the disk has no room for stays in `pending`.
+    /// Applies entries in transactions of bounded size, skipping those covered by a snapshot. If the disk is full, the
+    /// remaining entries stay in `pending`.
     private func apply(_ pending: inout [Entry]) throws(StateMachineError) {
         guard !isPausedForRoom else { return }
         var start = pending.firstIndex { $0.index > applied.index } ?? pending.endIndex
@@ -216,9 +219,11 @@ final class Applier: @unchecked Sendable {
         port.roomChanged()
     }
 
-    /// The first pause is short, because the log gives up its reserve at once and others might take that room.
+    /// Pauses after a disk-full error, with exponential backoff. The first pause is short, because the log releases its
+    /// reserve immediately and another writer might take that space.
     private func pauseForRoom(_ error: StateMachineError) {
-        gauges.problems.set(.apply, "entries after index \(applied.index.rawValue) wait for room: \(error)")
+        gauges.problems.set(
+            .apply, "entries after index \(applied.index.rawValue) are waiting for disk space: \(error)")
         port.roomChanged()
         batchCountMax = 1
         isPausedForRoom = true
@@ -231,23 +236,23 @@ final class Applier: @unchecked Sendable {
         }
     }
 
-    /// The state machine writes a command at its full size, however well the log has compressed it.
+    /// Returns the uncompressed size of an entry, which determines how much the state machine writes.
     private static func rawBytes(of entry: Entry) -> Int {
         guard entry.kind == .command else { return entry.costBytes }
-        // A damaged envelope is reported when it is opened.
+        // A damaged envelope is reported later, when it is decompressed.
         do { return max(entry.costBytes, try EntryCompression.header(entry.payload).rawBytes) } catch {
             return entry.costBytes
         }
     }
 
-    /// - Returns: how many of the entries the state machine took.
+    /// Applies a batch and returns how many of its entries the state machine consumed.
     private func applyBatch(_ entries: ArraySlice<Entry>) throws(StateMachineError) -> Int {
         var commands: [CommittedCommand] = []
         commands.reserveCapacity(entries.count)
         var expected = applied.index
         for entry in entries {
             expected = expected.next
-            precondition(entry.index == expected, "invariant 5: applied steps by exactly one entry")
+            precondition(entry.index == expected, "invariant 5: entries must be applied consecutively")
             commands.append(try CommittedCommand(entry, commandBytesMax: options.commandBytesMax))
         }
         let begunNanoseconds = clock.monotonicNanoseconds()
@@ -298,12 +303,14 @@ final class Applier: @unchecked Sendable {
         }
     }
 
-    /// The snapshot is in force already: without its configuration this node would not know whom to listen to.
+    /// Decodes the configuration of a snapshot that is already installed. A failure is fatal, because the node would
+    /// not know the cluster's members.
     private func installedConfiguration() throws(StateMachineError) -> LoggedConfiguration? {
         do throws(ConfigurationDecodingError) {
             return try machine.appliedPosition().loggedConfiguration()
         } catch {
-            throw StateMachineError("the configuration in an installed snapshot: \(error)", leavesStateInDoubt: true)
+            throw StateMachineError(
+                "the configuration in an installed snapshot is invalid: \(error)", leavesStateInDoubt: true)
         }
     }
 }

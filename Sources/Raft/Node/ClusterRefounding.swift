@@ -1,15 +1,16 @@
-/// Makes a cluster of one out of what a node of another cluster left: its whole log is applied, and a new log begins where
-/// that one ended.
+/// Forces a new single-node cluster from the data of another cluster's node. It applies that node's whole log and
+/// starts a new log where the old one ended.
 ///
-/// This code must never run on anything but a copy of that node's directory, or go on with its identity: the old
-/// cluster may still be there.
+/// Run it only on a copy of the node's directory. It never reuses the node's identity, because the old cluster may
+/// still be running.
 public struct ClusterRefounding {
-    /// The new cluster gets this id.
+    /// The id of the new cluster.
     public var clusterID: [UInt8]
     public var member: Member
     public var logOptions: LogOptions
     public var commandBytesMax: Int
-    /// Feature levels beyond it could be misread.
+    /// The highest feature level that this build supports. Data at a higher level is rejected, because it could be
+    /// misread.
     public var featureLevelMax: UInt16
 
     private static let batchCountMax = 256
@@ -24,22 +25,23 @@ public struct ClusterRefounding {
         self.featureLevelMax = featureLevelMax
     }
 
+    /// The reason why the directory cannot be used to start a new cluster.
     public struct Problem: Error, Sendable, CustomStringConvertible {
         public var description: String
     }
 
-    /// Applies what the log holds beyond the state machine, also what may not have been committed: nobody is left to ask,
-    /// and a write without an answer may take effect. Then the state machine is told of its new cluster.
+    /// Applies the rest of the log, then applies the new single-node configuration. Possibly uncommitted entries are
+    /// included: no quorum is available to decide, and an unacknowledged write is allowed to take effect.
     ///
     /// - Parameters:
     ///   - disk: the directory of the old log.
-    ///   - incarnation: names the new directory.
-    /// - Returns: where the new log begins.
+    ///   - incarnation: the incarnation of the new directory.
+    /// - Returns: the position after which the new log starts.
     public func settle(
         disk: any Disk, machine: any ReplicatedStateMachine, incarnation: UInt64
     ) throws -> LogPosition {
         guard let identity = try LogIdentity.read(disk: disk) else {
-            throw Problem(description: "\(disk.path) is not the log of a node: it has no meta")
+            throw Problem(description: "\(disk.path) is not a node's log directory: it has no meta file")
         }
         let started = try NodeRecovery.open(
             disk: disk, identity: identity, logOptions: logOptions, machine: machine)
@@ -54,34 +56,38 @@ public struct ClusterRefounding {
         if !commands.isEmpty { _ = try machine.apply(commands) }
         let applied = machine.appliedPosition()
         guard applied.position.index > .zero else {
-            throw Problem(description: "nothing was ever written there")
+            throw Problem(description: "nothing has ever been written to it")
         }
         let level = try NodeRecovery.configuration(of: applied)?.configuration.featureLevel ?? 0
         guard level <= featureLevelMax else {
             throw Problem(
-                description: "it is at feature level \(level) and this build follows at most \(featureLevelMax): use a "
-                    + "newer build")
+                description:
+                    """
+                    it is at feature level \(level), but this build supports at most \(featureLevelMax): use a newer \
+                    build
+                    """
+            )
         }
         var member = member
         member.incarnation = incarnation
-        let founding = Configuration(
+        let initial = Configuration(
             members: [member], voters: [member.id], usedThrough: member.id, featureLevel: level)
-        // A term that the old cluster did not reach here, for an entry that it does not have.
+        // The new entry gets a term that this node never saw in the old cluster.
         let position = LogPosition(
             index: applied.position.index.next, term: max(started.recovered.hardState.term, applied.position.term).next)
         _ = try machine.apply([
-            CommittedCommand(position: position, kind: .configuration, command: founding.encode())
+            CommittedCommand(position: position, kind: .configuration, command: initial.encode())
         ])
         _ = try machine.checkpoint()
         return position
     }
 
-    /// Founds the log that begins after `position`, in an empty directory.
+    /// Creates a log that starts after `position` in an empty directory.
     public func found(disk: any Disk, after position: LogPosition, incarnation: UInt64) throws {
         let identity = LogIdentity(clusterID: clusterID, nodeID: member.id, incarnation: incarnation)
         let (log, _) = try WriteAheadLog.open(disk: disk, identity: identity, options: logOptions)
         defer { log.close() }
-        // Before the first record, as at any founding.
+        // As in any new directory, the run counter must exist before the first record is written.
         _ = try RunCounter.next(disk: disk, incarnation: incarnation)
         try log.append([
             PersistRequest(

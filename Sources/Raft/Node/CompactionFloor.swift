@@ -1,11 +1,11 @@
 import Synchronization
 
-/// How far a compaction may go: below a checkpoint by the entries to keep, and not beyond what a follower that is being
-/// sent a snapshot will ask for next. Without that a busy leader cuts the log away while the snapshot travels, and the
-/// follower gets one snapshot after the other and never catches up.
+/// Limits how far the log is compacted. It retains some entries below the checkpoint, and all entries that a follower
+/// will need after the snapshot it is receiving. Otherwise a busy leader would compact them during the transfer, and
+/// the follower would receive one snapshot after another without catching up.
 ///
-/// The position held for followers is written on the core lane and read on the apply lane. It is never held longer than
-/// `SnapshotSender` says, which ends every transfer by time.
+/// The held index is written on the core queue and read on the apply queue. `SnapshotSender` releases it, and all its
+/// transfers have timeouts.
 final class CompactionFloor: Sendable {
     private let held = Mutex<LogIndex?>(nil)
     private let keepEntries: UInt64
@@ -15,8 +15,8 @@ final class CompactionFloor: Sendable {
 
     func hold(_ index: LogIndex?) { held.withLock { $0 = index } }
 
-    /// Where the log may be cut once the state machine is durable at `checkpoint`. Entries up to the lower bound go in
-    /// any case, and those up to the upper bound if they take too many bytes.
+    /// Returns the range of indexes through which the log may be compacted after a checkpoint. Entries up to the lower
+    /// bound are always removed, and those up to the upper bound only if they take too much space.
     func cut(checkpoint: LogIndex) -> ClosedRange<LogIndex> {
         let limit = min(checkpoint, held.withLock { $0 } ?? checkpoint)
         return min(limit, LogIndex(checkpoint.rawValue - min(checkpoint.rawValue, keepEntries)))...limit

@@ -1,13 +1,13 @@
 import Failpoint
 
-/// Makes the core's persist requests durable, in order, many with one sync (group commit).
+/// Makes the core's persist requests durable in order, batching them into one sync (group commit).
 ///
-/// This code owns the write-ahead log and the watch over its free space, on the log lane. While one sync runs, later
-/// requests queue up and share the next one. The writer must never report a request before the sync that covers it
-/// returned, retry a failed write, or write anywhere else.
+/// It owns the write-ahead log and monitors its free space, on the log queue. Requests that arrive during a sync share
+/// the next one. It must never report a request before its sync has returned, retry a failed write, or write outside
+/// the log.
 final class LogWriter: @unchecked Sendable {
-    // Sendable: the variables and `wal` are touched only on `lane`, but for `wal.prepareSpare`, which is made for any, and
-    // `nextCheckNanoseconds`, which only the core lane touches; everything else is Sendable itself.
+    // Sendable: the variables and `wal` are accessed only on `serialQueue`, except for the thread-safe
+    // `wal.prepareSpare` and for `nextCheckNanoseconds`, which only the core queue uses. Everything else is Sendable.
     enum Work: Sendable {
         case persist(PersistRequest)
         case load(peer: NodeID, from: LogIndex, through: LogIndex, bytesMax: Int)
@@ -26,16 +26,16 @@ final class LogWriter: @unchecked Sendable {
     private let fail: @Sendable (String) -> Void
     private let gauges: NodeGauges
     private let stateRoom: @Sendable () -> StateRoom
-    /// Requests that are not written yet. They outlast a turn only while no segment can be made for them, which to the
-    /// core is a slow disk.
+    /// Requests that are not yet written. They stay here between turns only while no segment can be allocated for them,
+    /// which looks like a slow disk to the core.
     private var pending: [PersistRequest] = []
     private var isWaitingForRoom = false
     private var spareUnderWay = false
     private var storage: StorageWatch
-    /// Bytes of entries written since the free space was asked for.
+    /// Bytes of entries written since the last free space check.
     private var uncheckedBytes = 0
     private var nextCheckNanoseconds: UInt64 = 0
-    /// Set for good: nothing is written, read or cut after it.
+    /// Once set, nothing is ever written, read or compacted again.
     private var failed = false
 
     init(
@@ -67,10 +67,10 @@ final class LogWriter: @unchecked Sendable {
                 try carryOut(taken)
             } catch {
                 failed = true
-                fail("the log cannot go on: \(error)")
+                fail("the write-ahead log failed: \(error)")
             }
         }
-        // Whoever stops the node is answered also when there is nothing left to stop.
+        // Complete stop requests even after a failure.
         for case .finish(let done) in taken { done() }
     }
 
@@ -95,13 +95,13 @@ final class LogWriter: @unchecked Sendable {
         try flush()
     }
 
-    /// Writes as many of the pending requests as the disk has room for.
+    /// Writes as many pending requests as fit on the disk.
     private func flush() throws(LogError) {
         var count = pending.count
         while count > 0 {
             let requests = count == pending.count ? pending : Array(pending[..<count])
             if let refusal = try wal.secureRoom(for: requests) {
-                if count == 1 { setWaiting("the log waits: \(refusal)") }
+                if count == 1 { setWaiting("the log is waiting for disk space: \(refusal)") }
                 count /= 2
                 continue
             }
@@ -136,50 +136,51 @@ final class LogWriter: @unchecked Sendable {
         }
     }
 
-    // MARK: Space
+    // MARK: Disk space
 
-    /// The core lane calls this to have the free space looked at about once a second, also while nothing is written.
+    /// Schedules a free space check about once a second, even when nothing is being written. Called on the core queue.
     func tick(nowNanoseconds now: UInt64) {
         guard now >= nextCheckNanoseconds else { return }
         nextCheckNanoseconds = now &+ Self.checkIntervalNanoseconds
         submit([.checkStorage])
     }
 
-    /// At the start, the log lane looks at the disk and has the first segment files made.
+    /// Checks the free space and starts preallocating segments. Called on the log queue at startup.
     func prepareSpare() { checkStorage() }
 
-    /// Asking the file system for its free space is no I/O, so it happens here and not on the background lane, which may
-    /// be busy with the copy of a snapshot for minutes: just when space goes fastest.
+    /// Checks the free space. The query does no disk I/O, so it runs here instead of on the background queue. That
+    /// queue can be busy copying a snapshot for minutes, which is when space runs out fastest.
     private func checkStorage(spareRefused: Bool = false) {
         lane.assertCurrent()
         guard !failed else { return }
         uncheckedBytes = 0
         let state = stateRoom()
         let free = [freeBytes(), state.freeBytes].compactMap(\.self).min()
-        // A quota refuses what the file system calls free.
+        // A quota can reject writes even though the file system reports free space.
         let isRefused = spareRefused || isWaitingForRoom || gauges.problems.has(.apply)
         let change = storage.observe(freeBytes: free, sparesReady: sparesReady, spareRefused: isRefused)
         let segmentBytes = UInt64(wal.options.segmentBytes)
         gauges.problems.setNearLowMark(storage.isLow || free ?? .max < storage.roomMarkBytes + segmentBytes)
         gauges.problems.set(.database, state.problem)
         let wanted = storage.isLow ? storage.roomMarkBytes + wal.missingSpareBytes : storage.lowMarkBytes
-        let room = StorageRoom(freeBytes: free, wantedBytes: wanted, isLow: storage.isLow)
-        gauges.update { $0.storage = room }
+        let space = StorageRoom(freeBytes: free, wantedBytes: wanted, isLow: storage.isLow)
+        gauges.update { $0.storage = space }
         if let isLow = change { report(.storageLow(isLow)) }
-        // One spare is worth having even below the low mark: it keeps room for votes from other programs.
+        // Allocate one spare even below the low watermark, so that other programs cannot take the space needed for
+        // votes.
         let isFirstSpare = wal.spareCount == 0 && free ?? 0 >= segmentBytes / 2 * 3
         if !isRefused, isFirstSpare || storage.mayPrepareSpare(freeBytes: free) { makeSpare() }
     }
 
     private var sparesReady: Bool { !wal.needsSpare && !spareUnderWay }
 
-    /// nil when the file system does not tell: no ground to stop, and none to go on.
+    /// Returns the free space, or nil if the query fails. An unknown value does not count as low or as sufficient.
     private func freeBytes() -> UInt64? {
         do throws(DiskError) { return try wal.freeBytes() } catch { return nil }
     }
 
-    /// Has the next segment zero-filled ahead of need, so that no append waits for it. One that the disk has no room for
-    /// harms nothing yet; any other failure is one of a write or a sync, which nothing may outlive.
+    /// Preallocates the next segment in the background, so that appends do not wait for it. Running out of space is
+    /// harmless here. Any other error is a failed write or sync, which is fatal.
     private func makeSpare() {
         guard wal.needsSpare, !spareUnderWay else { return }
         spareUnderWay = true
@@ -200,7 +201,7 @@ final class LogWriter: @unchecked Sendable {
             checkStorage(spareRefused: true)
         case .some(let error):
             failed = true
-            fail("the log cannot go on: \(error)")
+            fail("the write-ahead log failed: \(error)")
         }
     }
 
@@ -212,7 +213,8 @@ final class LogWriter: @unchecked Sendable {
     private func compact(_ range: ClosedRange<LogIndex>, checkpoint: LogPosition) throws(LogError) {
         // After an install the state machine can be ahead of a log that is yet to be reset.
         guard wal.term(at: checkpoint.index) == checkpoint.term else { return }
-        // A little stays even on a full disk, or a follower that lags by a moment would need a snapshot just then.
+        // Retain a few entries even on a full disk. Otherwise a slightly lagging follower would need a snapshot just
+        // when there is no space for one.
         let shortBytes = gauges.problems.isRoomShort ? UInt64(wal.options.segmentBytes / 2) : .max
         let beyondBudget = wal.lastIndex(beforeNewestBytes: min(wal.options.keepBytesMax, shortBytes))
         let index = min(max(range.lowerBound, beyondBudget), range.upperBound)

@@ -1,17 +1,16 @@
 import Synchronization
 
-/// The one door into the core lane: everything that happens elsewhere is put here, and the lane is woken once per batch.
-///
-/// A hop to another thread costs microseconds, so what arrives while the lane is busy or not yet awake rides along.
-/// The mailbox must never run anything itself, or reorder events of one sender.
-
-/// What reaches the core lane from outside.
+/// An event sent to the core queue from another thread.
 enum NodeEvent: Sendable {
     case input(Input)
     case messages([RaftMessage])
     case snapshot(SnapshotEvent)
 }
 
+/// Collects events, proposals and reads for the core queue, which is woken once per batch.
+///
+/// Waking another thread costs microseconds, so everything that arrives while the queue is busy or waking joins the
+/// same batch. The mailbox never runs work itself, and preserves the order of each sender's events.
 final class Mailbox: Sendable {
     struct Batch {
         var events: [NodeEvent] = []
@@ -22,12 +21,12 @@ final class Mailbox: Sendable {
     private struct State {
         var batch = Batch()
         var wakePending = false
-        /// Apart from `wakePending`, because ticks and messages must never wait for a client's thread.
+        /// Separate from `wakePending`, because ticks and messages must never wait for a client's deferred wakeup.
         var lateWakePending = false
     }
     private let state = Mutex(State())
 
-    /// Adds with `add`; returns true when the caller must wake the lane.
+    /// Adds to the batch using `add`. Returns true if the caller must wake the core queue.
     func put(_ add: (inout Batch) -> Void) -> Bool {
         state.withLock { state in
             add(&state.batch)
@@ -37,7 +36,7 @@ final class Mailbox: Sendable {
         }
     }
 
-    /// As `put`, for a caller that may take its time to wake the lane.
+    /// Like `put`, for a caller that may defer the wakeup.
     func gather(_ add: (inout Batch) -> Void) -> Bool {
         state.withLock { state in
             add(&state.batch)
@@ -47,7 +46,7 @@ final class Mailbox: Sendable {
         }
     }
 
-    /// Everything so far; a later `put` asks for a new wake.
+    /// Removes and returns the current batch. The next `put` requests a new wakeup.
     func take() -> Batch {
         state.withLock { state in
             var batch = Batch()
@@ -59,8 +58,8 @@ final class Mailbox: Sendable {
     }
 }
 
-/// A serial consumer behind a bounded queue on a lane of its own: the shape of the log writer and of the applier.
-/// The bound is kept by whoever produces (the core's limits in bytes); the queue itself only coalesces wake-ups.
+/// Batches work items for a consumer on a serial queue, as used by the log writer and the applier. It only coalesces
+/// wakeups; the producer bounds its size through the core's byte limits.
 final class LaneQueue<Item: Sendable>: Sendable {
     private struct State {
         var items: [Item] = []
@@ -71,7 +70,7 @@ final class LaneQueue<Item: Sendable>: Sendable {
 
     init(lane: any Lane) { self.lane = lane }
 
-    /// Appends and wakes the lane once; `drain` runs there.
+    /// Appends `items` and schedules `drain` on the serial queue, unless it is already scheduled.
     func put(_ items: [Item], drain: @escaping @Sendable () -> Void) {
         let wake = state.withLock { state in
             state.items.append(contentsOf: items)

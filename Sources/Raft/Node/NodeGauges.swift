@@ -1,12 +1,13 @@
 import Synchronization
 
-/// Counters that operators see, written on several lanes, read by anyone. No decision of the node rests on a counter.
+/// Thread-safe counters for monitoring. The node never bases a decision on them.
 public final class NodeGauges: Sendable {
+    /// The values of all counters at one point in time.
     public struct Values: Sendable, Equatable {
         public var logSyncs: UInt64 = 0
         public var logRequests: UInt64 = 0
         public var logBytes: UInt64 = 0
-        /// nil until the disk was looked at.
+        /// nil until the first free space check.
         public var storage: StorageRoom?
         public var applyBatches: UInt64 = 0
         public var appliedEntries: UInt64 = 0

@@ -1,15 +1,17 @@
-// Starts a node from what its disk holds: opens the log, compares it with the state machine, loads the tail.
+// Node startup: opens the log, checks it against the state machine and loads the unapplied entries.
 //
-// This code owns the decision whether log and state machine belong together. It must never repair by guessing; where
-// the two contradict each other the node refuses to start and says which index of which is wrong.
+// Recovery never guesses. If the log and the state machine are inconsistent, the node refuses to start and reports the
+// indexes involved.
 
+/// The open log and the recovered state from which a `RaftNode` starts.
 public struct RecoveredNode {
     public var wal: WriteAheadLog
     public var recovered: RecoveredState
-    /// What recovery saw, for the log of the process.
+    /// A summary of the recovery for the process log.
     public var summary: String
 }
 
+/// The reason why a node cannot start from its data directory.
 public enum NodeRecoveryError: Error, Sendable, CustomStringConvertible {
     case log(LogError)
     /// The log ends before what the state machine has applied, and no snapshot explains it.
@@ -21,25 +23,35 @@ public enum NodeRecoveryError: Error, Sendable, CustomStringConvertible {
     /// The configuration that the state machine holds cannot be read, or is later than what it has applied.
     case configuration(index: LogIndex, problem: String)
 
-    /// The advice is never to put back an older copy, which would have forgotten votes and acknowledgements.
+    /// The recovery advice. It never suggests restoring an older copy, which would lack votes and acknowledged entries.
     private static let wayOut =
-        "Rebuild the node from its peers: mneme recover --from-peers URL --data-dir DIR sets the directory aside"
+        """
+        Rebuild the node from its peers with mneme recover --from-peers URL --data-dir DIR, which keeps the old \
+        directory under another name
+        """
 
     public var description: String {
         switch self {
         case .log(let error):
             "\(error)"
         case .logBehindState(let last, let applied):
-            "the log ends at index \(last.rawValue) but the state machine has applied index \(applied.rawValue): "
-                + "log files are missing, or log/ and store/ are of different moments, as in a copy that was made while the "
-                + "node ran: only that of a stopped node is one. \(NodeRecoveryError.wayOut)"
+            """
+            the log ends at index \(last.rawValue) but the state machine has applied index \(applied.rawValue): log \
+            files are missing, or log/ and store/ are from different points in time, as in a copy made while the node \
+            was running. Only a copy of a stopped node is consistent. \(NodeRecoveryError.wayOut)
+            """
         case .gap(let first, let applied):
-            "the log begins at index \(first.rawValue) but the state machine has applied only index "
-                + "\(applied.rawValue): it is older than the log, as in a copy that was made while the node ran. "
-                + NodeRecoveryError.wayOut
+            """
+            the log begins at index \(first.rawValue) but the state machine has applied only index \
+            \(applied.rawValue): it is older than the log, as in a copy made while the node was running. \
+            \(NodeRecoveryError.wayOut)
+            """
         case .termMismatch(let applied, let logTerm):
-            "the state machine applied index \(applied.index.rawValue) of term \(applied.term.rawValue) but the log "
-                + "has term \(logTerm.rawValue) there: log and state are not of the same node. \(NodeRecoveryError.wayOut)"
+            """
+            the state machine applied index \(applied.index.rawValue) of term \(applied.term.rawValue) but the log has \
+            term \(logTerm.rawValue) there: the log and the state machine are from different nodes. \
+            \(NodeRecoveryError.wayOut)
+            """
         case .configuration(let index, let problem):
             "the state machine holds the cluster configuration of index \(index.rawValue), which cannot be used: "
                 + "\(problem). \(NodeRecoveryError.wayOut)"
@@ -47,10 +59,13 @@ public enum NodeRecoveryError: Error, Sendable, CustomStringConvertible {
     }
 }
 
+/// Recovers a node's Raft state from its log and state machine.
 public enum NodeRecovery {
+    /// Opens the log, completes an interrupted snapshot installation and loads the unapplied entries.
+    ///
     /// - Parameters:
     ///   - disk: the directory of the log.
-    ///   - machine: already open; its applied position is the truth about itself.
+    ///   - machine: the open state machine. Its applied position is authoritative.
     public static func open(
         disk: any Disk, identity: LogIdentity, logOptions: LogOptions, machine: any ReplicatedStateMachine
     ) throws(NodeRecoveryError) -> RecoveredNode {
@@ -58,7 +73,7 @@ public enum NodeRecovery {
         let configuration = try configuration(of: applied)
         let wal: WriteAheadLog
         var recovery: LogRecovery
-        // What was applied one by one stood in the log first; what a snapshot brought may never have been there.
+        // Entries applied one by one must have been in the log. Those from a snapshot may never have been.
         let known = applied.position.index > applied.installed.index ? applied.position.index : .zero
         do throws(LogError) {
             (wal, recovery) = try WriteAheadLog.open(
@@ -69,8 +84,8 @@ public enum NodeRecovery {
         }
         var notes: [String] = []
         if try resetIsOwed(recovery, applied) {
-            // 1. A snapshot was installed in the state machine. 2. The node stopped before the log was reset to it.
-            // 3. The log's content is older than, or in conflict with, committed state: finish the reset now.
+            // The node stopped after installing a snapshot in the state machine but before resetting the log. The log
+            // is older than the committed state or conflicts with it, so finish the reset now.
             var hardState = recovery.hardState
             hardState.term = max(hardState.term, applied.position.term)
             if hardState.term != recovery.hardState.term { hardState.vote = nil }
@@ -99,8 +114,8 @@ public enum NodeRecovery {
         return RecoveredNode(wal: wal, recovered: state, summary: notes.joined(separator: "; "))
     }
 
-    /// What the state machine says of the cluster, which can be known before the log is opened.
-    /// - Returns: nil while it has applied no configuration.
+    /// Returns the state machine's configuration, which is available before the log is opened.
+    /// - Returns: nil if no configuration has been applied.
     public static func configuration(
         of applied: AppliedPosition
     ) throws(NodeRecoveryError) -> LoggedConfiguration? {
@@ -115,7 +130,7 @@ public enum NodeRecovery {
         }
     }
 
-    /// Whether an installed snapshot has to replace the log. Every other disagreement is refused.
+    /// Returns true if the log must be reset to an installed snapshot. Throws for any other inconsistency.
     static func resetIsOwed(
         _ log: LogRecovery, _ applied: AppliedPosition
     ) throws(NodeRecoveryError) -> Bool {

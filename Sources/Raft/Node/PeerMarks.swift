@@ -1,18 +1,18 @@
-// What this node demands of every other data directory: runs that must stand in its history.
+// The runs (process starts) of other nodes that this node knows of, stored in the file `peer-marks`. A peer whose run
+// history lacks one of them has been restored from an older copy.
 //
-// Mostly that is the last run that this node met. Peers also tell each other what they demand, because a node that joined
-// later, or was cut off, has met nothing by itself and would take an older copy for the real directory:
-//  1. n3 is put back from a copy. n1 and n2 have met it since, and turn it away.
-//  2. n4 joins, and hears of n3 for the first time. n3 finds n4, while n1 and n2 are out of its reach.
-//  3. With n3's vote and acknowledgements n4 would lead and commit, by promises that n3 has forgotten.
+// This is usually the last run of each peer that this node connected to. Peers also exchange their known runs, because
+// a node that joined later or was partitioned has seen none and would accept an older copy:
+//  1. n3 is restored from a copy. n1 and n2 have seen a later run of n3 and reject it.
+//  2. n4 joins and has never seen n3. n3 can reach n4, but not n1 or n2.
+//  3. With n3's vote and acknowledgements, n4 would lead and commit, although n3 has lost its earlier ones.
 //
-// This code owns the file `peer-marks`. It must never drop a run before the directory has shown that it follows from
-// it, or believe that it does because another node says so.
+// A run is dropped only after the peer itself has shown that its history contains it, never on another node's report.
 
-/// A run of some data directory.
+/// One run (process start) of a particular node and data directory.
 public struct KnownRun: Hashable, Sendable {
     public var node: NodeID
-    /// Names the data directory, as ids may not (`LogIdentity.incarnation`).
+    /// Identifies the data directory, which the node id alone may not (`LogIdentity.incarnation`).
     public var incarnation: UInt64
     public var run: RunMark
     public init(node: NodeID, incarnation: UInt64, run: RunMark) {
@@ -24,49 +24,53 @@ public struct KnownRun: Hashable, Sendable {
     func isSameDirectory(as other: KnownRun) -> Bool { node == other.node && incarnation == other.incarnation }
 }
 
+/// The runs that each peer's history must contain for the peer to be accepted.
 public struct PeerMarks: Hashable, Sendable {
     static let name = "peer-marks"
-    /// More directories than a cluster has members and former members in years; the lowest ids go first.
+    /// The maximum number of runs, which exceeds the members that a cluster has over years. The lowest node ids are
+    /// evicted first.
     public static let runsMax = 256
-    /// This many runs of one directory are kept. More than one are left only where somebody let an older copy in.
+    /// The maximum number of runs per directory. There is more than one only if some node accepted an older copy.
     public static let runsOfDirectoryMax = 4
     private static let passedMax = 64
     private static let wordsPerItem = 4
 
     /// Ascending by node.
     public private(set) var items: [KnownRun] = []
-    /// Runs that were found and that later ones took the place of: nobody has to show them again. Not kept over a restart.
+    /// Verified runs that later ones have superseded, so they need no further checks. They are not persisted.
     private var passed: [KnownRun] = []
 
     public init() {}
 
-    /// What an earlier run of this node remembered.
+    /// Reads the persisted marks, or returns an empty set if the file does not exist.
     public static func read(disk: any Disk) throws(DiskError) -> PeerMarks {
         var marks = PeerMarks()
         guard let words = try MarkFile.read(name, disk: disk) else { return marks }
         guard words.count.isMultiple(of: wordsPerItem) else { throw MarkFile.damaged(name, disk: disk) }
-        for place in stride(from: 0, to: words.count, by: wordsPerItem) {
+        for offset in stride(from: 0, to: words.count, by: wordsPerItem) {
             marks.items.append(
                 KnownRun(
-                    node: NodeID(words[place]), incarnation: words[place + 1],
-                    run: RunMark(number: words[place + 2], mark: words[place + 3])))
+                    node: NodeID(words[offset]), incarnation: words[offset + 1],
+                    run: RunMark(number: words[offset + 2], mark: words[offset + 3])))
         }
         return marks
     }
 
+    /// Replaces the `peer-marks` file atomically and durably.
     public func write(disk: any Disk) throws(DiskError) {
         var words: [UInt64] = []
         for item in items { words += [item.node.rawValue, item.incarnation, item.run.number, item.run.mark] }
         try MarkFile.write(PeerMarks.name, words, disk: disk)
     }
 
-    /// What that directory has to have in its history; empty when nothing is known of it.
+    /// Returns the runs that this directory's history must contain. Empty if the directory is unknown.
     public func runs(of node: NodeID, incarnation: UInt64) -> [RunMark] {
         items.filter { $0.node == node && $0.incarnation == incarnation }.map(\.run)
     }
 
-    /// A peer has found `found` in its history, and this is its run now. Late news of an earlier run changes nothing.
-    /// - Returns: whether there is something new to be kept.
+    /// Records a peer's current run after it has confirmed that its history contains `found`. A delayed report of an
+    /// earlier run is ignored.
+    /// - Returns: whether the marks changed and must be persisted.
     public mutating func met(_ peer: KnownRun, finding found: [RunMark]) -> Bool {
         guard peer.run != .none else { return false }
         let open = items.filter { $0.isSameDirectory(as: peer) && $0.run != peer.run && !found.contains($0.run) }
@@ -80,8 +84,8 @@ public struct PeerMarks: Hashable, Sendable {
         return true
     }
 
-    /// What another node demands.
-    /// - Returns: what was added: a directory that is connected already has to show that too.
+    /// Adds the runs known to another node.
+    /// - Returns: the added runs. Peers that are already connected must be checked against them too.
     public mutating func told(_ runs: [KnownRun]) -> [KnownRun] {
         var added: [KnownRun] = []
         for run in runs where run.run != .none && !items.contains(run) && !passed.contains(run) {
@@ -98,10 +102,10 @@ public struct PeerMarks: Hashable, Sendable {
     }
 }
 
-/// A peer remembers a run of this node that this directory does not know: it is an older copy of itself.
+/// Reports that this data directory is an older copy: a peer knows a run of this node that is not in its history.
 public struct OutdatedDirectory: Hashable, Sendable, CustomStringConvertible {
     public var peer: NodeID
-    /// What the peer remembers.
+    /// The run that the peer knows.
     public var known: RunMark
     public var current: RunMark
     public init(peer: NodeID, known: RunMark, current: RunMark) {
@@ -111,8 +115,10 @@ public struct OutdatedDirectory: Hashable, Sendable, CustomStringConvertible {
     }
 
     public var description: String {
-        "this data directory is an older copy of itself: \(peer) has met run \(known.number) of this node, which is not in "
-            + "its history (this is run \(current.number)), so votes and acknowledged writes may be missing here. Put back "
-            + "the newest directory, if it still exists and no other process uses it. \(Contradiction.waysOut)"
+        """
+        this data directory is an older copy of itself: \(peer) has seen run \(known.number) of this node, which is \
+        not in its history (this is run \(current.number)), so votes and acknowledged writes may be missing. Restore \
+        the newest directory if it still exists and no other process is using it. \(Contradiction.waysOut)
+        """
     }
 }

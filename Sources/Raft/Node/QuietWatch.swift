@@ -1,11 +1,11 @@
-/// Whether the apply lane has had so little to do that housekeeping is unlikely to be in anybody's way.
+/// Detects when the apply queue is idle enough that housekeeping is unlikely to delay clients.
 struct QuietWatch {
     private static let intervalsMin = 3
 
     private let intervalNanoseconds: UInt64
     private let entriesMax: UInt64
     private var lookedNanoseconds: UInt64?
-    /// Both count since the last look.
+    /// The entries applied and the time spent applying since the last check.
     private var entries: UInt64 = 0
     private var busyNanoseconds: UInt64 = 0
     private var quietIntervals = 0
@@ -20,11 +20,11 @@ struct QuietWatch {
         busyNanoseconds += nanoseconds
     }
 
-    /// Ends an interval, and says whether it and those before it were quiet.
+    /// Ends the current interval and returns whether the last `intervalsMin` intervals were idle.
     mutating func look(nowNanoseconds now: UInt64) -> Bool {
-        // Looks that have queued up behind long work are no intervals.
+        // Checks that queued up behind a long operation arrive together and do not count as intervals.
         if let lookedNanoseconds, now < lookedNanoseconds + intervalNanoseconds / 2 { return false }
-        // An import or a large removal is few entries, but long ones.
+        // Check the time as well, because an import or a large deletion has few entries but takes long.
         let isQuiet = entries <= entriesMax && busyNanoseconds <= intervalNanoseconds / 20
         quietIntervals = isQuiet ? quietIntervals + 1 : 0
         lookedNanoseconds = now

@@ -1,6 +1,6 @@
-/// What local clients ask of a node: propose, read barrier, status. Any thread.
+/// The API for local clients: proposals, read barriers and status. It is thread-safe.
 extension RaftNode {
-    /// Proposes `command`; `complete` runs exactly once, on any lane, within `timeoutNanoseconds` and one tick.
+    /// Proposes `command`. `complete` runs exactly once, on any queue, within `timeoutNanoseconds` plus one tick.
     public func propose(
         _ command: [UInt8], timeoutNanoseconds: UInt64, _ complete: @escaping @Sendable (ProposalResult) -> Void
     ) {
@@ -28,32 +28,31 @@ extension RaftNode {
         gather { $0.reads.append(id) }
     }
 
-    /// This works as `readBarrier`, but on a leader that holds a lease it completes without asking anybody (thesis
-    /// §6.4.1). Without lease reads in `CoreOptions`, on a follower, or when the lease is over, it is the same as
-    /// `readBarrier`.
+    /// Like `readBarrier`, but a leader with a valid leader lease skips the quorum round (thesis §6.4.1). It is the
+    /// same as `readBarrier` on a follower, after the lease has expired, or if leader lease reads are disabled.
     public func leaseRead(timeoutNanoseconds: UInt64, _ complete: @escaping @Sendable (ReadResult) -> Void) {
         let deadline = clock.monotonicNanoseconds() &+ timeoutNanoseconds
         guard let id = waiters.addRead(deadlineNanoseconds: deadline, complete) else { return }
         gather { $0.leaseReads.append(id) }
     }
 
-    /// The highest that this node knows to be committed, so every member follows it. Any thread.
+    /// The highest feature level known to be committed, which every member supports. Thread-safe.
     public var featureLevel: UInt16 { committedLevel.load(ordering: .relaxed) }
 
-    /// The core's state as of its last tick or change of role. Any thread.
+    /// The core's status at its last tick or role change. Thread-safe.
     public var status: CoreStatus { statusCell.withLock { $0.core } }
 
-    /// The core's state as of now; `complete` runs on the core lane.
+    /// Fetches the core's current status. `complete` runs on the core queue.
     public func currentStatus(_ complete: @escaping @Sendable (CoreStatus) -> Void) {
         lanes.core.submit { [self] in complete(core.status) }
     }
 
-    /// The core's state now. Core lane only; the simulator, which has one thread, may ask between events.
+    /// The core's current status. Read it only on the core queue, or between events in the single-threaded simulator.
     public var statusOnCoreLane: CoreStatus { core.status }
 
-    /// Nanoseconds since this node last heard from a leader or, while it leads, from a quorum: nothing that was
-    /// acknowledged before that moment is missing here for longer than it takes to arrive and be applied. The uptime of
-    /// the machine when neither ever happened. One tick coarse.
+    /// Nanoseconds since this node last heard from a leader or, as the leader, from a quorum. Writes acknowledged
+    /// before that time are missing here only until they arrive and are applied. If there has been no contact, this is
+    /// the machine's uptime. The resolution is one tick.
     public var leaderContactAgeNanoseconds: UInt64 {
         let contact = statusCell.withLock { $0.contactNanoseconds }
         let now = clock.monotonicNanoseconds()
@@ -63,7 +62,7 @@ extension RaftNode {
     func publishStatus() {
         let status = core.status
         if status.role == .leader, let silenceTicks = status.quorumSilenceTicks {
-            // Ticks may come late but never early, so this never makes the contact younger than it is by more than one.
+            // Ticks can be late but never early, so this understates the age of the contact by at most one tick.
             let now = clock.monotonicNanoseconds()
             let silence = UInt64(silenceTicks) &* options.tickNanoseconds
             contactNanoseconds = max(contactNanoseconds, now > silence ? now - silence : 0)
@@ -73,7 +72,8 @@ extension RaftNode {
 }
 
 extension CoreStatus {
-    /// Leader only: ticks since the last moment after which a quorum has answered; nil when some quorum cannot have.
+    /// Leader only: the smallest number of ticks within which a quorum has responded, or nil if the known peers are not
+    /// a quorum.
     var quorumSilenceTicks: Int? {
         func silence(_ voters: [NodeID]) -> Int? {
             let ticks = voters.compactMap { voter in
@@ -87,7 +87,7 @@ extension CoreStatus {
     }
 }
 
-/// What observers read without entering the core lane.
+/// The status that other threads can read without entering the core queue.
 struct PublishedStatus: Sendable {
     var core: CoreStatus
     var contactNanoseconds: UInt64

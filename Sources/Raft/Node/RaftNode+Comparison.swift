@@ -1,10 +1,9 @@
-/// Replicas check that they are equal: every heartbeat carries the leader's digest, and every reply the follower's. The
-/// node that differs from a majority of the voters stops, whether it leads or follows. If no majority confirms either
-/// side in time, the follower stops, so that two different states are not served for long.
+/// Replica divergence detection. Every heartbeat carries the leader's state digest, and every reply the follower's. A
+/// node that differs from a majority of the voters stops, whether it is the leader or a follower. If no majority
+/// confirms either side in time, the follower stops, so that two different states are not served for long.
 ///
-/// Terms alone do not show every difference: a disk can change a row, and nodes that were all put back from older copies
-/// use terms a second time, for other entries. This code must never compare states of different entries, or let a
-/// difference pass because it is small.
+/// Terms alone do not reveal every divergence: a disk can corrupt a row, and nodes that were all restored from older
+/// copies reuse terms for different entries. Digests are compared only at the same index, and any difference counts.
 extension RaftNode {
     /// Adds this node's digest to a heartbeat or to its reply.
     func withState(_ message: RaftMessage) -> RaftMessage {
@@ -26,11 +25,13 @@ extension RaftNode {
         return message
     }
 
-    /// Runs on a follower.
+    /// Compares the leader's checksum with this follower's state, and stops the node on a confirmed or lasting
+    /// difference.
     func compare(_ heartbeat: Heartbeat, of message: RaftMessage) {
         guard heartbeat.state.index > .zero, core.listens(to: message), comparison.enter(message.term) else { return }
         let applied = machine.appliedPosition()
-        // Under load a follower is behind every heartbeat, so it compares an earlier one when it has caught up with it.
+        // Under load a follower lags behind every heartbeat, so it saves one checksum and compares it after applying
+        // that index.
         if let awaited = comparison.awaited, awaited.index <= applied.position.index {
             comparison.awaited = nil
             compare(awaited)
@@ -52,7 +53,7 @@ extension RaftNode {
         }
     }
 
-    /// Runs on the leader.
+    /// Records a follower's checksum on the leader, and stops the leader if a majority agrees on a different one.
     func compare(_ reply: HeartbeatReply, of message: RaftMessage) {
         guard message.term == core.currentTerm, core.listens(to: message), comparison.enter(message.term),
             let own = mark(at: reply.state.index),
@@ -82,11 +83,11 @@ extension RaftNode {
         end(because: core.contradiction(finding, shownBy: peer))
     }
 
-    func end(because contradiction: Contradiction) {
-        if let contradicted = observers.contradicted {
-            contradicted(contradiction)
+    func end(because evidence: Contradiction) {
+        if let observer = observers.contradicted {
+            observer(evidence)
         } else {
-            fail("\(contradiction)")
+            fail("\(evidence)")
         }
     }
 }

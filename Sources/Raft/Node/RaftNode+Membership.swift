@@ -1,12 +1,12 @@
-/// Changes of the cluster itself, and of who leads it. Any thread.
-///
-/// This code must never decide whether a change is right; that is the leader's task, which may be another node.
+/// Membership changes and leadership transfer. These methods are thread-safe. The leader, which may be another node,
+/// validates the requests.
 extension RaftNode {
-    /// Asks the leader, whoever it is, for `change`. `.applied` once the configuration entry it caused is applied here:
-    /// for a change of voters that is the joint one; the leader goes on to the final one by itself. `.refused` says why
-    /// nothing happened; `.unknown` that the change may happen still: look at the configuration.
+    /// Proposes `change` to the current leader. The result is `.applied` once the resulting configuration entry is
+    /// applied on this node. For a change of voters that is the joint configuration, which the leader then completes
+    /// automatically. `.refused` means that nothing changed. After `.unknown` the change may still happen, so check the
+    /// configuration.
     ///
-    /// - Parameter complete: runs exactly once, on any lane, within `timeoutNanoseconds` and one tick.
+    /// - Parameter complete: runs exactly once, on any queue, within `timeoutNanoseconds` plus one tick.
     public func changeMembership(
         _ change: MembershipChange, timeoutNanoseconds: UInt64,
         _ complete: @escaping @Sendable (ProposalResult) -> Void
@@ -23,12 +23,13 @@ extension RaftNode {
         propose(.membershipChange, change.encode(), deadlineNanoseconds: deadline, complete)
     }
 
-    /// Asks for leadership to go to `target`, or to the fittest voter. Nothing promises that it will: watch the status.
+    /// Requests a leadership transfer to `target`, or to the best voter if nil. It may not succeed, so check the
+    /// status.
     public func transferLeadership(to target: NodeID?) {
         put(.input(.transferLeadership(target: target)))
     }
 
-    /// The disk is nearly full, or has room again.
+    /// Reports that disk space has become low or has recovered.
     public func storageLow(_ isLow: Bool) {
         put(.input(.storageLow(isLow)))
     }

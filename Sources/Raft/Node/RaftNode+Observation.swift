@@ -1,9 +1,10 @@
-/// A look at the core from outside, for the simulator, which has one thread and may look between events.
+/// Direct access to the core for the simulator, which is single-threaded and inspects it between events.
 extension RaftNode {
-    /// Only the core lane may read this.
+    /// The core's summary. Read it only on the core queue.
     public var glanceOnCoreLane: CoreGlance { core.glance() }
 
-    /// Only the core lane may call this. The view shares the log's storage, so it must be gone before the next event.
+    /// Returns the view for invariant checks. Call it only on the core queue, and release the view before the next
+    /// event, because it shares the log's storage.
     public func clusterViewOnCoreLane(incarnation: UInt64) -> ClusterView {
         core.viewInPlace(incarnation: incarnation)
     }

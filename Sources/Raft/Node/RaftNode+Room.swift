@@ -1,8 +1,9 @@
-/// Gives room back while the disk is short of it. Core lane only.
+/// Reclaims disk space while it is low. Runs only on the core queue.
 extension RaftNode {
     private static let roomIntervalNanoseconds: UInt64 = 1_000_000_000
 
-    /// This is repeated once a second, because what a reader or a transfer held the last time may be free now.
+    /// Requests a checkpoint and discards abandoned snapshots. It repeats once a second, because space held by a reader
+    /// or a transfer may have been released.
     func tendRoom(nowNanoseconds now: UInt64) {
         guard now >= nextRoomNanoseconds else { return }
         nextRoomNanoseconds = now &+ Self.roomIntervalNanoseconds
@@ -12,7 +13,7 @@ extension RaftNode {
         forgetNeedlessSnapshots()
     }
 
-    /// A snapshot that nobody needs any more is no problem, although it never succeeded.
+    /// Clears the reported problems of failed snapshots that are no longer needed.
     private func forgetNeedlessSnapshots() {
         let status = core.status
         if status.role != .leader
@@ -30,9 +31,9 @@ extension RaftNode {
             gauges.problems.tell(
                 "sending node \(peer.rawValue) a snapshot of \(file.sizeBytes) bytes at \(file.position)", false)
         case .failure(let error) where error.leavesStateInDoubt:
-            fail("the state machine is damaged: \(error). mneme recover --from-peers rebuilds this node")
+            fail("the state machine is damaged: \(error). Rebuild this node with mneme recover --from-peers")
         case .failure(let error):
-            gauges.problems.set(.snapshotOut, "the snapshot for node \(peer.rawValue) waits: \(error)")
+            gauges.problems.set(.snapshotOut, "the snapshot for node \(peer.rawValue) is delayed: \(error)")
         }
     }
 }

@@ -1,12 +1,12 @@
 import Failpoint
 
-/// Snapshot transfers: what the sender and the receiver ask, carried to the lanes. Core lane only.
+/// Runs the actions of the snapshot sender and receiver on the appropriate queues. Called only on the core queue.
 extension RaftNode {
     func received(_ chunk: SnapshotChunk, _ message: RaftMessage) {
         let status = core.status
         guard message.term == status.term, status.leader == message.from, core.listens(to: message) else { return }
-        // As entries are applied, a snapshot is installed only when the term it came in is on the disk. The leader will
-        // repeat itself.
+        // Like entries, a snapshot is installed only after the current term is durable. The leader will resend the
+        // chunk.
         guard core.isTermDurable else { return }
         perform(
             receiver.chunk(
@@ -18,7 +18,7 @@ extension RaftNode {
         let status = core.status
         guard message.term == status.term, status.role == .leader, core.listens(to: message) else { return }
         if reply.refused {
-            gauges.problems.tell("node \(message.from.rawValue) refuses a snapshot; see its status", true)
+            gauges.problems.tell("node \(message.from.rawValue) rejected a snapshot; see its status", true)
         }
         perform(sender.reply(from: message.from, reply, nowNanoseconds: clock.monotonicNanoseconds()))
     }
@@ -28,7 +28,7 @@ extension RaftNode {
         case .tick(let now):
             logWriter.tick(nowNanoseconds: now)
             tendRoom(nowNanoseconds: now)
-            // A whole status is too much for every tick of a node that sends nothing.
+            // Building the status on every tick is too expensive when no snapshot is being sent.
             if !sender.isIdle {
                 for peer in core.status.peers { sender.caughtUp(peer.peer, through: peer.match) }
                 if gauges.problems.isRoomShort { perform(sender.makeRoom(nowNanoseconds: now)) }
@@ -50,7 +50,7 @@ extension RaftNode {
             perform(receiver.stored(identifier: identifier, nextOffsetBytes: next, problem: problem))
         case .installFinished(let identifier, let position, let configuration, let problem):
             if let position {
-                // The state machine is durable at `position`; only then may the core forget the log before it.
+                // The state machine is now durable at `position`, so the core may discard the log before it.
                 gauges.update { $0.snapshotsInstalled += 1 }
                 gauges.problems.tell("installed a snapshot at \(position)", false)
                 step(.snapshotInstalled(position: position, configuration: configuration))
@@ -90,18 +90,18 @@ extension RaftNode {
     func perform(_ actions: [SnapshotReceiver.Action]) {
         for action in actions {
             switch action {
-            case .begin(let identifier, let content, let piece):
+            case .begin(let identifier, let content, let chunk):
                 background { [machine] in
                     Self.stored(identifier, from: 0) { () throws(StateMachineError) in
                         let held = try machine.beginIncoming(identifier: identifier, content: content)
-                        guard let piece, piece.offsetBytes == held else { return held }
-                        return try Self.write(piece, identifier, to: machine)
+                        guard let chunk, chunk.offsetBytes == held else { return held }
+                        return try Self.write(chunk, identifier, to: machine)
                     }
                 }
-            case .store(let identifier, let piece):
+            case .store(let identifier, let chunk):
                 background { [machine] in
-                    Self.stored(identifier, from: piece.offsetBytes) { () throws(StateMachineError) in
-                        try Self.write(piece, identifier, to: machine)
+                    Self.stored(identifier, from: chunk.offsetBytes) { () throws(StateMachineError) in
+                        try Self.write(chunk, identifier, to: machine)
                     }
                 }
             case .install(let identifier, let content):
@@ -113,7 +113,7 @@ extension RaftNode {
                 ])
             case .problem(let text):
                 commitAtSnapshotRefusal = core.status.commit
-                gauges.problems.set(.snapshotIn, "a snapshot was not taken: \(text)")
+                gauges.problems.set(.snapshotIn, "a snapshot was rejected: \(text)")
             case .reply(let peer, let reply):
                 send(.snapshotReply(reply), to: peer)
             case .discard(let identifier):
@@ -127,12 +127,12 @@ extension RaftNode {
         return SnapshotSender.LogPlace(applied: status.applied, base: status.base.index)
     }
 
-    /// - Returns: where the next piece goes.
+    /// Writes a chunk and returns the offset of the next one.
     private static func write(
-        _ piece: SnapshotReceiver.Piece, _ identifier: UInt64, to machine: any ReplicatedStateMachine
+        _ chunk: SnapshotReceiver.Piece, _ identifier: UInt64, to machine: any ReplicatedStateMachine
     ) throws(StateMachineError) -> UInt64 {
-        try machine.writeIncoming(identifier: identifier, atBytes: piece.offsetBytes, bytes: piece.bytes)
-        return piece.offsetBytes + UInt64(piece.bytes.count)
+        try machine.writeIncoming(identifier: identifier, atBytes: chunk.offsetBytes, bytes: chunk.bytes)
+        return chunk.offsetBytes + UInt64(chunk.bytes.count)
     }
 
     private static func stored(

@@ -1,22 +1,21 @@
 import Synchronization
 
-/// Drives one core: feeds it what arrives, carries out what it asks, and answers those who wait.
+/// Drives a `RaftCore`: passes it inputs, executes its effects and completes client requests.
 ///
-/// This code owns the core, on the core lane; the log writer, the applier and the snapshot transfers around it. One
-/// turn of the core lane takes everything that arrived, steps the core through it, and crosses to each other lane at
-/// most once. The node must never block the core lane on disk or state machine, or let anything but its own lane touch
-/// the core.
+/// It owns the core, log writer, applier and snapshot transfers. Only the core queue accesses the core, and it must not
+/// block on I/O. Each turn handles everything that has arrived and submits to each other queue at most once.
 ///
-/// The way of a write, with the lanes in brackets:
-/// 1. [caller] `propose` compresses the command, registers a waiter, puts the proposal into the mailbox.
-/// 2. [core] the leader appends it and emits `persist` and `send` side by side; a follower emits `send(forward)`.
-/// 3. [log] one sync covers all requests that are queued; completion goes back to the mailbox.
-/// 4. [core] a majority is durable: `apply`.
-/// 5. [apply] one transaction per batch; then the waiter whose proposal id stands in the entry is completed.
+/// The path of a write, with the queue in brackets:
+/// 1. [caller] `propose` compresses the command, registers a waiter and puts the proposal in the mailbox.
+/// 2. [core] The leader appends it and emits `persist` and `send` together. A follower forwards it.
+/// 3. [log] One sync covers all queued requests, and the completion is posted to the mailbox.
+/// 4. [core] Once the entry is durable on a majority, the core emits `apply`.
+/// 5. [apply] The batch is applied in one transaction, and the waiter with the entry's proposal id is completed.
 public final class RaftNode: @unchecked Sendable {
-    // Sendable: `core`, `effects`, `sender`, `receiver` and the other private variables are touched only on `lanes.core`
-    // (asserted in `turn`); all other properties are immutable and Sendable.
+    // Sendable: `core`, `effects`, `sender`, `receiver` and the other private variables are accessed only on
+    // `queues.core` (asserted in `turn`). All other properties are immutable and Sendable.
 
+    /// The serial queues on which a node runs.
     public struct Lanes: Sendable {
         public var core: any Lane
         public var log: any Lane
@@ -31,17 +30,17 @@ public final class RaftNode: @unchecked Sendable {
         }
     }
 
-    /// Who wants to know what becomes of the membership. Called on the core lane.
+    /// Callbacks for membership and storage events. They run on the core queue.
     public struct Observers: Sendable {
-        /// Another configuration is in force: talk to its members. It may be cut away again.
+        /// The active configuration changed, so connect to its members. It may still be truncated.
         public var configurationChanged: @Sendable (Configuration) -> Void
-        /// A configuration is committed: whom it does not have is a stranger for good. Also called once at the start.
+        /// A configuration was committed, so its removals are final. Also called once at startup.
         public var configurationCommitted: @Sendable (Configuration) -> Void
-        /// A committed configuration no longer has this node: it may stop.
+        /// A committed configuration has removed this node, so it may stop.
         public var removed: @Sendable () -> Void
-        /// Some node's disk is older than it was: this one must end at once. nil: as any failure.
+        /// Some node's disk was rolled back, so this node must stop immediately. If nil, `fail` is called instead.
         public var contradicted: (@Sendable (Contradiction) -> Void)?
-        /// New entries are refused for want of room on the disk, or taken again.
+        /// The node started or stopped rejecting new entries for lack of disk space.
         public var storageChanged: @Sendable (StorageRoom) -> Void
         public init(
             configurationChanged: @escaping @Sendable (Configuration) -> Void = { _ in },
@@ -70,7 +69,7 @@ public final class RaftNode: @unchecked Sendable {
     public let gauges: NodeGauges
     let observers: Observers
     let fail: @Sendable (String) -> Void
-    /// Committed before anything else happened; told to the observers at the start.
+    /// The committed configuration at startup, which `start` reports to the observers.
     private let committedAtStart: Configuration
     private(set) var logWriter: LogWriter
     private(set) var applier: Applier
@@ -92,20 +91,19 @@ public final class RaftNode: @unchecked Sendable {
     private var lastRole: Role = .follower
     private var lastTerm: Term = .zero
     private var lastLeader: NodeID?
-    /// Who spoke as a leader in this turn, and in which term.
+    /// The sender and term of the last append or heartbeat in this turn.
     private var spokeAsLeader: (node: NodeID, term: Term)?
-    /// When a leader was last heard, or a quorum as a leader.
+    /// The time of the last contact with a leader or, as the leader, with a quorum.
     var contactNanoseconds: UInt64 = 0
-    /// Observers are told at most once a turn, and only after a tick or a change of role: building it costs.
+    /// Building the status is expensive, so it is published at most once per turn, after a tick or a state change.
     private var statusChanged = true
 
     /// - Parameters:
-    ///   - started: what `NodeRecovery` found on disk.
-    ///   - configuration: what the cluster was founded with, in force until the log or the state machine says otherwise;
-    ///     `.none` for a node that joins a cluster.
-    ///   - coreOptions: its `incarnation` is that of the log's identity.
-    ///   - run: number of this run of the node, from `RunCounter`.
-    ///   - fail: called once, on any lane, when the node must stop: a failed write, a corrupt entry, a broken promise.
+    ///   - started: the result of `NodeRecovery.open`.
+    ///   - configuration: the initial configuration, used if the disk has none. Pass `.none` for a joining node.
+    ///   - coreOptions: its `incarnation` must be that of the log's identity.
+    ///   - run: the number of this run of the node, from `RunCounter`.
+    ///   - fail: called once, on any queue, when the node must stop, such as after a failed write or a corrupt entry.
     public init(
         started: RecoveredNode, nodeID: NodeID, configuration: Configuration, coreOptions: CoreOptions,
         options: NodeOptions, lanes: Lanes, clock: any Clock, transport: any Transport,
@@ -132,37 +130,37 @@ public final class RaftNode: @unchecked Sendable {
         self.sender = SnapshotSender(
             firstIdentifier: UInt64(run) << 32 | 1, limits: SnapshotSender.Limits(options))
         self.statusCell = Mutex(PublishedStatus(core: core.status, contactNanoseconds: 0))
-        let door = CoreDoor(mailbox: mailbox)
-        self.door = door
+        let sink = CoreDoor(mailbox: mailbox)
+        self.door = sink
         self.logWriter = LogWriter(
             wal: started.wal, lane: lanes.log, background: lanes.background, gauges: gauges,
-            stateRoom: { machine.room() }, report: { door.put(.input($0)) }, fail: fail)
+            stateRoom: { machine.room() }, report: { sink.put(.input($0)) }, fail: fail)
         let writer = logWriter
         let floor = CompactionFloor(keepEntries: options.compactionKeepEntries)
         self.compactionFloor = floor
         self.applier = Applier(
             machine: machine, lane: lanes.apply, clock: clock, options: options, waiters: waiters, gauges: gauges,
             port: Applier.Port(
-                applied: { door.put(.input(.applied($0))) },
-                snapshot: { door.put(.snapshot($0)) },
+                applied: { sink.put(.input(.applied($0))) },
+                snapshot: { sink.put(.snapshot($0)) },
                 checkpointed: { writer.submit([.compact(floor.cut(checkpoint: $0.index), checkpoint: $0)]) },
                 fail: fail, roomChanged: { writer.submit([.checkStorage]) }))
-        door.attach(self)
+        sink.attach(self)
     }
 
-    /// Begins to tick. Messages may be delivered from now on.
+    /// Starts the tick timer. Messages may be delivered from now on.
     public func start() {
         lanes.log.submit { [logWriter] in logWriter.prepareSpare() }
         lanes.core.submit { [self] in committed(committedAtStart) }
         scheduleTick()
     }
 
-    /// Messages of other nodes; any thread, in batches.
+    /// Delivers a batch of messages from other nodes. Thread-safe.
     public func receive(_ messages: [RaftMessage]) {
         put(.messages(messages))
     }
 
-    /// Stops ticking and ends every waiter; `done` runs when the log and apply lanes have finished what they had.
+    /// Stops ticking and completes every waiter. `done` runs once the log and apply queues have finished their work.
     public func stop(_ done: @escaping @Sendable () -> Void) {
         lanes.core.submit { [self] in
             stopped = true
@@ -180,7 +178,7 @@ public final class RaftNode: @unchecked Sendable {
         }
     }
 
-    /// Lets go of the node: nothing reaches it any more. For a process that ended without `stop`, in the simulator.
+    /// Breaks the node's reference cycle. The simulator calls it for a node that crashed without `stop`.
     public func abandon() { door.close() }
 
     func put(_ event: NodeEvent) {
@@ -191,8 +189,8 @@ public final class RaftNode: @unchecked Sendable {
         lanes.core.submit { [self] in turn() }
     }
 
-    /// For what clients ask. A caller that has many requests at hand adds them all before the core lane wakes, so that
-    /// they share one sync and one round of messages.
+    /// Adds a client request with a deferred wakeup. A caller can add many requests before the core queue wakes, so
+    /// that they share one sync and one round of messages.
     func gather(_ add: (inout Mailbox.Batch) -> Void) {
         if mailbox.gather(add) { lanes.core.submitAfterTurn { [self] in turn() } }
     }
@@ -212,13 +210,12 @@ public final class RaftNode: @unchecked Sendable {
         }
     }
 
-    /// One turn of the core lane: everything that arrived becomes as few steps of the core as its order allows, so that
-    /// one write and one round of messages cover all of it.
+    /// Handles everything in the mailbox in as few core steps as possible, to share one write and one broadcast.
     private func turn() {
         lanes.core.assertCurrent()
         let batch = mailbox.take()
         guard !stopped else { return }
-        // Read after the mailbox: a read that is answered under a lease was asked for before this moment.
+        // Read the clock after taking the batch, so that every leader lease read was requested before this time.
         if core.options.leaseReads { inputs.append(.clock(nanoseconds: clock.monotonicNanoseconds())) }
         for event in batch.events { handle(event) }
         if !batch.proposals.isEmpty { inputs.append(.propose(batch.proposals)) }
@@ -226,7 +223,7 @@ public final class RaftNode: @unchecked Sendable {
         for read in batch.leaseReads { inputs.append(.leaseRead(read)) }
         stepCore()
         noteContact()
-        // Before anything leaves this lane, so that no answer can come before the note.
+        // Record the term before flushing, so that no result can arrive first.
         if !batch.proposals.isEmpty { waiters.handedOn(batch.proposals, term: core.currentTerm) }
         flush()
     }
@@ -245,10 +242,10 @@ public final class RaftNode: @unchecked Sendable {
         }
     }
 
-    /// The disk is nearly full: what the state machine can vouch for goes from the log at once.
+    /// Notifies the observers. If space is low, also requests a checkpoint so that the log can be compacted.
     private func makeRoom(_ isLow: Bool) {
         if isLow { applyWork.append(.checkpoint) }
-        if let room = gauges.current.storage { observers.storageChanged(room) }
+        if let space = gauges.current.storage { observers.storageChanged(space) }
     }
 
     private func receive(_ message: RaftMessage) {
@@ -273,14 +270,14 @@ public final class RaftNode: @unchecked Sendable {
         }
     }
 
-    /// The core's word on who leads, after what was heard: a message of a node that does not lead is no contact.
+    /// Records leader contact if this turn's append or heartbeat came from the leader that the core recognizes.
     private func noteContact() {
         guard let (node, term) = spokeAsLeader else { return }
         spokeAsLeader = nil
         if node == lastLeader, term == lastTerm { contactNanoseconds = clock.monotonicNanoseconds() }
     }
 
-    /// Within a turn, the core lane steps through `input` together with what waits before it.
+    /// Steps the core with the pending inputs followed by `input`. Call it only during a turn.
     func step(_ input: Input) {
         inputs.append(input)
         stepCore()
@@ -290,7 +287,7 @@ public final class RaftNode: @unchecked Sendable {
         guard !inputs.isEmpty else { return }
         core.step(inputs, into: &effects)
         inputs.removeAll(keepingCapacity: true)
-        // Carrying out may step the core again (a finished transfer); what that adds has its own place in the order.
+        // An effect (a finished snapshot transfer) can step the core again, so iterate over a separate array.
         var pending: [Effect] = []
         swap(&pending, &effects)
         for effect in pending { carryOut(effect) }
@@ -338,30 +335,32 @@ public final class RaftNode: @unchecked Sendable {
         }
     }
 
-    /// The entry is committed; applying it is a matter of the state machine, believing it is not.
+    /// Handles a committed configuration entry immediately, without waiting for the state machine to apply it.
     private func committed(_ entry: Entry) {
         do throws(ConfigurationDecodingError) {
             committed(try Configuration.decode(entry.payload))
         } catch {
-            fail("entry \(entry.index) of \(entry.term) is no configuration: \(error)")
+            fail("entry \(entry.index) of \(entry.term) is not a valid configuration: \(error)")
         }
     }
 
-    /// A level is raised only when every member announced that it follows it, so this happens to a build that was put
-    /// back, or that joins too late; what may be in the log now it could only misread. What a cluster decides without
-    /// this node is no longer its business.
+    /// Reports a committed configuration. If this build does not support its feature level (after a downgrade, or when
+    /// an old build joins), the node stops, because it could misread the log. A removed node ignores the level.
     func committed(_ configuration: Configuration) {
         let levelMax = core.options.featureLevelMax
         guard configuration.featureLevel <= levelMax || configuration.wasRemoved(nodeID) else {
             return fail(
-                "the cluster is at feature level \(configuration.featureLevel) and this build follows at most "
-                    + "\(levelMax): start a newer build on this directory")
+                """
+                the cluster is at feature level \(configuration.featureLevel), but this build supports at most \
+                \(levelMax): start a newer build on this directory
+                """
+            )
         }
         committedLevel.max(configuration.featureLevel, ordering: .relaxed)
         observers.configurationCommitted(configuration)
     }
 
-    /// Crosses to the other lanes once for everything this turn produced.
+    /// Submits this turn's work to the other queues, once per queue.
     private func flush() {
         if !logWork.isEmpty {
             logWriter.submit(logWork)
@@ -379,8 +378,8 @@ public final class RaftNode: @unchecked Sendable {
     }
 }
 
-/// The log writer and the applier, which the node owns, reach the node through this object. That is a reference cycle,
-/// which the node breaks when it stops. A weak reference would make every other reference to the node slower.
+/// Posts events from the log writer and the applier to the node that owns them. This is a reference cycle, which the
+/// node breaks when it stops. A weak reference would slow down every other reference to the node.
 private final class CoreDoor: Sendable {
     private let mailbox: Mailbox
     private let node = Mutex<RaftNode?>(nil)

@@ -1,17 +1,18 @@
-// What consensus needs from the thing it replicates. Raft sees commands, outcomes and snapshots as bytes.
+// The interface between Raft and the replicated state machine. Commands, outcomes and snapshots are opaque bytes.
 //
-// The protocol must never say what a command means. Apply must be deterministic: the same entries give the same bytes
-// in every replicated table, the same outcomes and the same digest on every node.
+// Apply must be deterministic: on every node, the same entries must produce identical replicated tables, outcomes and
+// digests.
 
+/// The last entry that a state machine has applied, with its digest and configuration at that point.
 public struct AppliedPosition: Hashable, Sendable {
     public var position: LogPosition
     /// Rolling digest of everything applied so far; equal on any two nodes at the same index.
     public var digest: [UInt8]
-    /// Where the state was last replaced by a snapshot; zero when never. It may lie beyond a log that was not reset yet
-    /// when the node stopped between the two steps of an install.
+    /// The position of the last installed snapshot, or zero if there was none. It can be beyond the end of the log if
+    /// the node stopped between installing the snapshot and resetting the log.
     public var installed: LogPosition
-    /// The last configuration among what is applied, as it stood in its entry, and that entry's index; nil when none was.
-    /// Part of the replicated state: written in the transaction of its entry, carried by snapshots.
+    /// The last applied configuration entry, or nil if there was none. It is part of the replicated state: it is
+    /// written in its entry's transaction and included in snapshots.
     public var configuration: AppliedConfiguration?
     public init(
         position: LogPosition, digest: [UInt8], installed: LogPosition = .zero,
@@ -25,7 +26,7 @@ public struct AppliedPosition: Hashable, Sendable {
 }
 
 extension AppliedPosition {
-    /// The configuration as of what is applied; nil when no applied entry had one.
+    /// Decodes the last applied configuration, or returns nil if there is none.
     func loggedConfiguration() throws(ConfigurationDecodingError) -> LoggedConfiguration? {
         guard let configuration else { return nil }
         return LoggedConfiguration(
@@ -55,7 +56,7 @@ public struct CommittedCommand: Hashable, Sendable {
         self.command = command
     }
 
-    /// What `entry` of the log means to the state machine.
+    /// Converts a log entry, decompressing its payload if it is a command.
     init(_ entry: Entry, commandBytesMax: Int) throws(StateMachineError) {
         var command: [UInt8] = []
         switch entry.kind {
@@ -75,12 +76,12 @@ public struct CommittedCommand: Hashable, Sendable {
 /// A finished snapshot, ready to be sent.
 public struct SnapshotFile: Hashable, Sendable {
     public var position: LogPosition
-    /// Names it to the state machine that made it.
+    /// Identifies the file to the state machine that created it.
     public var path: String
     public var sizeBytes: UInt64
     /// SHA-256 of its bytes.
     public var digest: [UInt8]
-    /// What its maker calls the layout of its bytes.
+    /// The format version of the file, as defined by the state machine.
     public var format: UInt16
     public init(position: LogPosition, path: String, sizeBytes: UInt64, digest: [UInt8], format: UInt16 = 1) {
         self.position = position
@@ -91,7 +92,7 @@ public struct SnapshotFile: Hashable, Sendable {
     }
 }
 
-/// What a snapshot holds that another node sends: two transfers of equal content carry the same bytes.
+/// Identifies the content of a snapshot being received. Transfers with equal values carry the same bytes.
 public struct IncomingSnapshot: Hashable, Sendable {
     public var position: LogPosition
     public var totalBytes: UInt64
@@ -106,11 +107,13 @@ public struct IncomingSnapshot: Hashable, Sendable {
     }
 }
 
+/// A failure of the state machine.
 public struct StateMachineError: Error, Sendable, CustomStringConvertible {
     public var description: String
-    /// An install failed half-way, or a copy met damage: nobody knows what the state machine holds, so the node stops.
+    /// Whether the state may be damaged, because an installation failed partway or a copy found corruption. The node
+    /// then stops.
     public var leavesStateInDoubt: Bool
-    /// The disk had no room. Nothing was changed, and the call may be repeated.
+    /// Whether the disk was full. Nothing was changed, and the call may be retried.
     public var isWantOfRoom: Bool
     public init(_ description: String, leavesStateInDoubt: Bool = false, isWantOfRoom: Bool = false) {
         self.description = description
@@ -119,11 +122,11 @@ public struct StateMachineError: Error, Sendable, CustomStringConvertible {
     }
 }
 
-/// The disk of a state machine, which need not be that of the log.
+/// The free space on the state machine's disk, which may differ from the log's disk.
 public struct StateRoom: Hashable, Sendable {
-    /// nil: the file system does not tell.
+    /// nil if the file system does not report it.
     public var freeBytes: UInt64?
-    /// What the state machine does without at present, for operators.
+    /// A message for operators if the state machine is currently running in a degraded mode.
     public var problem: String?
     public init(freeBytes: UInt64? = nil, problem: String? = nil) {
         self.freeBytes = freeBytes
@@ -131,37 +134,40 @@ public struct StateRoom: Hashable, Sendable {
     }
 }
 
+/// A deterministic state machine that Raft replicates by applying commands and transferring snapshots.
 public protocol ReplicatedStateMachine: AnyObject, Sendable {
-    /// What is applied now; on start it comes from the database itself (catalogue bug 53). Any thread.
+    /// Returns the current applied position. At startup it must come from the database itself (catalogue bug 53).
+    /// Thread-safe.
     func appliedPosition() -> AppliedPosition
-    /// The digest after the entry at `index`; nil when that is not known (any more). Any thread.
+    /// Returns the digest after the entry at `index`, or nil if it is not available. Thread-safe.
     func digest(at index: LogIndex) -> [UInt8]?
-    /// Any thread.
+    /// Returns the free space on the state machine's disk. Thread-safe.
     func room() -> StateRoom
 
-    // Apply lane only.
+    // Called only on the apply queue.
 
-    /// Applies all of `commands` in one transaction; returns one outcome each. Contiguous with the applied position.
-    /// After an error nothing of the batch may be visible. Any error but want of room is fatal for the node.
+    /// Applies `commands`, which directly follow the applied position, in one transaction and returns one outcome each.
+    /// After an error, no part of the batch may be visible. Every error except a full disk is fatal for the node.
     func apply(_ commands: [CommittedCommand]) throws(StateMachineError) -> [[UInt8]]
-    /// As `apply`, but it may stop early, after at least one command: a small command can write a lot. It may also leave
-    /// its transaction open for further commands. The outcomes are final, and every later read must see their effects.
+    /// Like `apply`, but may stop after one or more commands, because a small command can write a lot. It may also
+    /// leave its transaction open for further commands. The outcomes are final, and every later read must see their
+    /// effects.
     func applyFirst(of commands: [CommittedCommand]) throws(StateMachineError) -> [[UInt8]]
     /// Whether `applyFirst` has left something for `endTransaction` to write.
     var hasOpenTransaction: Bool { get }
-    /// Writes what `applyFirst` has left open. After want of room the call may be repeated.
+    /// Commits the transaction that `applyFirst` left open. It may be retried after a disk-full error.
     func endTransaction() throws(StateMachineError)
-    /// Does one bounded step of housekeeping that changes no state. Called while few entries come.
-    /// - Returns: whether room was given back, so that the log should be cut too.
+    /// Does one bounded step of housekeeping that does not change the replicated state. Called while the node is idle.
+    /// - Returns: whether disk space was freed, in which case the log should be compacted too.
     func tidy() throws(StateMachineError) -> Bool
-    /// Makes what is applied durable, all of it unless room is lacking; returns the position it covers. The log may be
-    /// cut up to it.
+    /// Makes the applied state durable and returns the position up to which the log may be compacted. That may be less
+    /// than the applied position if the disk is full.
     func checkpoint() throws(StateMachineError) -> LogPosition
-    /// Pins the state as it is now and returns the work that copies it. The work runs on another lane and must not hold
-    /// up later applies.
+    /// Pins the current state and returns a closure that copies it. The closure runs on another queue and must not
+    /// block later applies.
     func prepareSnapshot() throws(StateMachineError) -> @Sendable () -> Result<SnapshotFile, StateMachineError>
-    /// Verifies a received snapshot against `digest` (SHA-256), then replaces the whole state by it, atomically and
-    /// durably. When it throws the old state stands, unless the error says that the state is in doubt.
+    /// Verifies a received snapshot against `digest` (SHA-256), then atomically and durably replaces the whole state
+    /// with it. If it throws, the old state is intact unless the error sets `leavesStateInDoubt`.
     func installIncoming(
         identifier: UInt64, totalBytes: UInt64, digest: [UInt8], position: LogPosition
     ) throws(StateMachineError)
@@ -169,18 +175,18 @@ public protocol ReplicatedStateMachine: AnyObject, Sendable {
     /// The snapshot formats this build can install.
     var snapshotFormatsRead: ClosedRange<UInt16> { get }
 
-    // Background lane only.
+    // Called only on the background queue.
 
-    /// Begins or goes on with an incoming snapshot, which is called `identifier` from now on. What an earlier transfer or
-    /// an earlier run stored of the same content is kept, everything else that came in is removed.
-    /// - Returns: how many bytes from the start are stored and durable; the next piece goes there.
+    /// Starts or resumes receiving a snapshot under `identifier`. Data already stored for the same content is kept,
+    /// even from an earlier run. All other incoming data is removed.
+    /// - Returns: the number of bytes already stored durably, which is the offset of the next chunk.
     func beginIncoming(identifier: UInt64, content: IncomingSnapshot) throws(StateMachineError) -> UInt64
     func readSnapshot(_ file: SnapshotFile, atBytes offset: UInt64, count: Int) throws(StateMachineError) -> [UInt8]
     func discardSnapshot(_ file: SnapshotFile)
-    /// Stores a piece of an incoming snapshot; offset 0 starts it anew.
+    /// Stores a chunk of an incoming snapshot. Offset 0 restarts the file.
     func writeIncoming(identifier: UInt64, atBytes offset: UInt64, bytes: [UInt8]) throws(StateMachineError)
     func discardIncoming(identifier: UInt64)
-    /// Removes what broken transfers have left, also those of earlier runs.
+    /// Removes the files of all interrupted transfers, including those of earlier runs.
     func discardAllIncoming()
 }
 
@@ -201,6 +207,6 @@ extension ReplicatedStateMachine {
 
     public var snapshotFormatsRead: ClosedRange<UInt16> { 1...1 }
 
-    /// This default suits a state machine that keeps nothing of a broken transfer.
+    /// By default, interrupted transfers restart from the beginning.
     public func beginIncoming(identifier: UInt64, content: IncomingSnapshot) throws(StateMachineError) -> UInt64 { 0 }
 }

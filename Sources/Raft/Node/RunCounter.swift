@@ -1,21 +1,21 @@
-/// Counts the runs of a node durably: every start gets a number greater than all before it.
+/// A durable counter of a node's process starts, stored in the file `runs`.
 ///
-/// Proposal ids are built on it, so that neither an old log entry nor a late message of an earlier run is taken for one
-/// of this run. This code owns the file `runs`. It must never hand out a number before it is on the disk.
+/// Proposal ids include it, so that a log entry or delayed message from an earlier run is never mistaken for one from
+/// this run. A number is returned only after it is on disk.
 public enum RunCounter {
     static let name = "runs"
     private static let temporaryName = "runs.new"
     private static let fileBytes = 8
-    /// Nonces have 24 bits for it: a start every ten seconds for five years.
+    /// A nonce has 24 bits for the run number, which allows a start every ten seconds for five years.
     static let numberMax: UInt32 = 0xff_ffff
 
-    /// Directories begin at different numbers, so that one which took the place of another under the same id does not
-    /// repeat the other's: it may be sent the log with the proposals of both.
+    /// The bound on a directory's first run number. Directories start at different numbers, so that a replacement with
+    /// the same node id does not repeat the old one's numbers. Its log may contain proposals from both.
     private static let firstMax: UInt64 = 1 << 22
 
-    /// The next number. Throws when the file is damaged, or missing beside a log that was in use: guessing could
-    /// repeat a number.
-    /// - Parameter incarnation: names the directory and decides its first number, which is 1 for zero.
+    /// Durably increments and returns the run number. Throws if the file is damaged, or is missing although the log has
+    /// been used, because a guess could repeat a number.
+    /// - Parameter incarnation: determines the directory's first number, which is 1 if `incarnation` is zero.
     public static func next(disk: any Disk, incarnation: UInt64 = 0) throws(DiskError) -> UInt32 {
         let last = try last(disk: disk, incarnation: incarnation)
         if try disk.exists(temporaryName) { try disk.remove(temporaryName) }
@@ -28,7 +28,7 @@ public enum RunCounter {
         return last + 1
     }
 
-    /// The number before the next one. This changes nothing, and refuses what `next` refuses.
+    /// Returns the last run number without changing anything. It throws in the same cases as `next`.
     public static func last(disk: any Disk, incarnation: UInt64 = 0) throws(DiskError) -> UInt32 {
         var last = UInt32(truncatingIfNeeded: incarnation % firstMax)
         if try !disk.exists(name) {
@@ -43,22 +43,26 @@ public enum RunCounter {
             last = value
         }
         guard last < numberMax else {
-            throw DiskError(.read, path: "\(disk.path)/\(name)", errorNumber: 0, message: "no number is left")
+            throw DiskError(
+                .read, path: "\(disk.path)/\(name)", errorNumber: 0, message: "all run numbers have been used")
         }
         return last
     }
 
-    /// A directory gets its first number before its log gets its first record.
+    /// Throws if the log has been used. The counter is created before the log's first record, so it must exist by then.
     private static func requireUnusedLog(_ disk: any Disk) throws(DiskError) {
         guard try !isUnused(disk) else { return }
         throw DiskError(
             .read, path: "\(disk.path)/\(name)", errorNumber: 0,
-            message: "it is missing although the log beside it was in use; without it a command of an earlier run "
-                + "could be taken for a new one. Put the file back, or set the directory aside and let the node join anew "
-                + "under another id")
+            message:
+                """
+                it is missing, but the log has been used; without it, a command from an earlier run could be mistaken \
+                for a new one. Restore the file, or move the data directory away and let the node rejoin with a new id
+                """
+        )
     }
 
-    /// Whether nothing was ever written to the log in this directory, beyond founding it.
+    /// Returns true if nothing has been written to the log in this directory since it was created.
     public static func isUnused(_ disk: any Disk) throws(DiskError) -> Bool {
         for segment in try disk.list() where SegmentHeader.isSegmentName(segment) {
             let file = try disk.open(segment, mode: .readOnly)
@@ -66,10 +70,10 @@ public enum RunCounter {
             let bytes = try file.read(atBytes: 0, count: SegmentHeader.pageBytes + RecordHeader.encodedBytes)
             do throws(LogError) {
                 let header = try SegmentHeader.decode(Array(bytes.prefix(SegmentHeader.pageBytes)), file: segment)
-                let isBlank = bytes.isZero(in: SegmentHeader.pageBytes..<bytes.count)
-                guard header.sequence == 1, !header.isReset, isBlank else { return false }
+                let isEmpty = bytes.isZero(in: SegmentHeader.pageBytes..<bytes.count)
+                guard header.sequence == 1, !header.isReset, isEmpty else { return false }
             } catch {
-                // A segment that cannot be read is no proof that nothing was written.
+                // An unreadable segment may have been written to.
                 return false
             }
         }

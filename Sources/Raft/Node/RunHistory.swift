@@ -1,12 +1,12 @@
-// The runs of one data directory, by which an older copy of it is known: every start adds a number and a random mark, and
-// the other nodes remember the last that they met.
+// The history of a data directory's runs, stored in the file `run-marks` and used to detect an older copy. Every start
+// adds a number and a random mark, and the other nodes remember the last run they have seen.
 //
-// This code owns the file `run-marks`. It must never let a run begin whose mark is not on the disk, or forget a run
-// that a peer may remember while there is room for it.
+// A run must not start before its mark is on disk. Old runs are dropped only when the history is full, because a peer
+// may still remember them.
 
-/// One run: the time between a start of a node's process and its end.
+/// Identifies one run, meaning one lifetime of a node's process.
 public struct RunMark: Hashable, Sendable {
-    /// 1 for the first start of the directory; each has the next.
+    /// Starts at 1 for the directory's first run and increases by one with each start.
     public var number: UInt64
     /// Random, so that two starts from the same state differ.
     public var mark: UInt64
@@ -14,13 +14,14 @@ public struct RunMark: Hashable, Sendable {
         self.number = number
         self.mark = mark
     }
-    /// No run: not told, or not known.
+    /// An unknown or unspecified run.
     public static let none = RunMark(number: 0, mark: 0)
 }
 
+/// The most recent runs of this node's data directory.
 public struct RunHistory: Hashable, Sendable {
     static let name = "run-marks"
-    /// A start every ten minutes for two months.
+    /// The maximum number of runs retained, which allows a start every ten minutes for two months.
     static let runsMax = 8_192
 
     /// The number of the first run in `marks`.
@@ -32,14 +33,14 @@ public struct RunHistory: Hashable, Sendable {
         self.marks = marks
     }
 
-    /// The run under way.
+    /// The current run.
     public var current: RunMark {
         marks.last.map { RunMark(number: first + UInt64(marks.count) - 1, mark: $0) } ?? .none
     }
 
-    /// Writes down that another run begins.
-    /// - Parameter random: gives 64 random bits.
-    /// - Throws: when the file is damaged or cannot be written; the run must not take place then.
+    /// Durably records the start of a new run and returns the updated history.
+    /// - Parameter random: returns 64 random bits.
+    /// - Throws: if the file is damaged or cannot be written. The node must not start in that case.
     public static func begin(disk: any Disk, random: () -> UInt64) throws(DiskError) -> RunHistory {
         let (first, earlier) = try recorded(disk: disk)
         var marks = earlier
@@ -50,7 +51,7 @@ public struct RunHistory: Hashable, Sendable {
         return history
     }
 
-    /// The runs so far. This changes nothing, and refuses what `begin` refuses.
+    /// Returns the recorded runs without changing anything. Like `begin`, it throws if the file is damaged.
     public static func recorded(disk: any Disk) throws(DiskError) -> (first: UInt64, marks: [UInt64]) {
         guard let words = try MarkFile.read(name, disk: disk) else { return (1, []) }
         guard let first = words.first, first > 0, first < .max / 2, words.count > 1 else {
@@ -59,12 +60,12 @@ public struct RunHistory: Hashable, Sendable {
         return (first, Array(words.dropFirst()))
     }
 
-    /// Whether this directory is what became of the one that `run` ran on. A copy put back from before that run is not: it
-    /// has no such run, or another one under its number.
+    /// Returns true if this directory's history includes `run`, or `run` is too old to check. A copy made before that
+    /// run has no run with its number, or one with a different mark.
     public func descends(from run: RunMark) -> Bool {
         guard run != .none, run.number >= first else { return true }
-        let place = run.number - first
-        return place < UInt64(marks.count) && marks[Int(place)] == run.mark
+        let offset = run.number - first
+        return offset < UInt64(marks.count) && marks[Int(offset)] == run.mark
     }
 }
 
@@ -73,7 +74,7 @@ package enum MarkFile {
     private static let magic = Array("MNMARKS1".utf8)
     private static let bytesMax = 1 << 20
 
-    /// nil when there is no such file.
+    /// Reads and verifies the file, or returns nil if it does not exist.
     package static func read(_ name: String, disk: any Disk) throws(DiskError) -> [UInt64]? {
         guard try disk.exists(name) else { return nil }
         let file = try disk.open(name, mode: .readOnly)
@@ -86,7 +87,7 @@ package enum MarkFile {
         return stride(from: magic.count, to: end, by: 8).map { number(bytes[$0..<$0 + 8]) }
     }
 
-    /// Whole or not at all, and durable when it returns.
+    /// Replaces the file atomically and durably.
     package static func write(_ name: String, _ words: [UInt64], disk: any Disk) throws(DiskError) {
         var bytes = magic
         bytes.reserveCapacity(magic.count + 8 * words.count + 4)
@@ -106,12 +107,15 @@ package enum MarkFile {
         DiskError(
             .read, path: "\(disk.path)/\(name)", errorNumber: 0,
             message:
-                "it is damaged; without it nobody can tell this directory from an older copy of it. Rebuild the node "
-                + "from its peers: mneme recover --from-peers URL --data-dir DIR")
+                """
+                it is damaged; without it, this directory cannot be distinguished from an older copy. Rebuild the node \
+                from its peers: mneme recover --from-peers URL --data-dir DIR
+                """
+        )
     }
 
     private static func append(_ value: UInt64, count: Int, to bytes: inout [UInt8]) {
-        for place in 0..<count { bytes.append(UInt8(truncatingIfNeeded: value >> (8 * UInt64(place)))) }
+        for byteIndex in 0..<count { bytes.append(UInt8(truncatingIfNeeded: value >> (8 * UInt64(byteIndex)))) }
     }
 
     private static func number(_ bytes: ArraySlice<UInt8>) -> UInt64 {

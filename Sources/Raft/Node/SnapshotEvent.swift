@@ -1,16 +1,17 @@
-/// What the lanes tell the core lane about snapshots.
+/// Snapshot progress reported to the core queue by the other queues.
 enum SnapshotEvent: Sendable {
     case tick(nowNanoseconds: UInt64)
-    /// The state is pinned; `work` copies it on the background lane.
+    /// The state is pinned, and `work` copies it on the background queue.
     case pinned(peer: NodeID, work: @Sendable () -> Result<SnapshotFile, StateMachineError>)
     /// The copy for `peer` is finished, or failed.
     case copied(peer: NodeID, result: Result<SnapshotFile, StateMachineError>)
-    /// A piece was read for sending.
+    /// A chunk has been read for sending.
     case chunkRead(peer: NodeID, identifier: UInt64, offsetBytes: UInt64, result: Result<[UInt8], StateMachineError>)
-    /// A received piece is stored.
+    /// A received chunk has been stored.
     case chunkStored(identifier: UInt64, nextOffsetBytes: UInt64, problem: String?)
-    /// `position` nil: not installed, because it is not newer than what is applied (`problem` nil) or it failed.
-    /// `configuration`: the one that the installed state holds; nil when no entry of its log had one.
+    /// An installation has ended. If `position` is nil, the snapshot was not installed: it failed or, if `problem` is
+    /// nil, was not newer than the applied state. `configuration` is the installed state's configuration, if it has
+    /// one.
     case installFinished(
         identifier: UInt64, position: LogPosition?, configuration: LoggedConfiguration? = nil, problem: String?)
 }

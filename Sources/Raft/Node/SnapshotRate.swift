@@ -1,13 +1,11 @@
-/// Bounds how fast snapshots are read and sent, over all peers together: a token bucket.
-///
-/// This code must never read a clock; time is given.
+/// A token bucket that limits the combined rate of snapshot transfers to all peers. The caller supplies the time.
 struct SnapshotRate: Hashable, Sendable {
-    /// Slower than this, a single piece would take longer than a transfer may stand still.
+    /// The lowest allowed rate. Below it, a single chunk would take longer than the transfer timeout.
     static let bytesPerSecondMin = 64 << 10
     private static let second: UInt64 = 1_000_000_000
 
     private let bytesPerSecond: Int64
-    /// What may be sent at once after a pause: a tenth of a second's worth, since tokens are looked at once per tick.
+    /// The bucket's capacity: a tenth of a second of data, because tokens are checked only once per tick.
     private let burstBytes: Int64
     private var tokens: Int64
     private var filledNanoseconds: UInt64?
@@ -27,13 +25,13 @@ struct SnapshotRate: Hashable, Sendable {
         guard now > before else { return }
         let elapsed = Double(now - before) / Double(Self.second)
         let gained = Int64(min(elapsed * Double(bytesPerSecond), Double(1 << 50)))
-        // Time too short for a byte is not thrown away: it counts with the next call.
+        // If less than one byte was earned, keep the old timestamp so that the time counts in the next call.
         guard gained > 0 else { return }
         filledNanoseconds = now
         tokens = min(burstBytes, tokens + gained)
     }
 
-    /// Whether a piece may go now. The last one may overdraw the bucket; the debt is waited for before the next.
+    /// Returns true if a chunk may be sent now. A chunk may overdraw the bucket, which delays the next one.
     mutating func spend(_ bytes: Int) -> Bool {
         guard tokens > 0 else { return false }
         tokens -= Int64(bytes)

@@ -1,9 +1,8 @@
-/// Puts an incoming snapshot together, one piece at a time, and asks for the next; at the end it is verified and
-/// installed on the apply lane. What is stored durably outlives the transfer and the process: a later transfer of the
-/// same file goes on behind it.
+/// Receives a snapshot one chunk at a time, requesting each next chunk. The complete file is verified and installed on
+/// the apply queue. Stored chunks survive an interruption or restart, so a later transfer of the same file resumes.
 ///
-/// This code owns the progress of the one transfer under way, on the core lane. It must never accept a piece out of
-/// order, of another snapshot or with a wrong checksum, or acknowledge a piece before it is stored.
+/// It tracks a single transfer and runs on the core queue. It rejects chunks that are out of order, belong to another
+/// snapshot or have a wrong checksum, and acknowledges a chunk only after it is stored.
 struct SnapshotReceiver {
     struct Incoming: Equatable {
         var from: NodeID
@@ -18,22 +17,23 @@ struct SnapshotReceiver {
         var bytes: [UInt8]
     }
     enum Action {
-        /// Find out what is stored of this content, store the piece if it is the next one, and say what is next.
+        /// Check how much of this content is already stored, store the chunk if it comes next, and report the next
+        /// offset.
         case begin(identifier: UInt64, content: IncomingSnapshot, piece: Piece?)
         case store(identifier: UInt64, piece: Piece)
         case install(identifier: UInt64, content: IncomingSnapshot)
         case reply(to: NodeID, SnapshotReply)
         case discard(identifier: UInt64)
-        /// The text is meant for people.
+        /// Report a problem to the operator.
         case problem(String)
     }
 
     private(set) var incoming: Incoming?
-    /// Calls of `giveUpIfIdle` since the last piece.
+    /// The number of calls to `giveUpIfIdle` since the last chunk.
     private var idleCount = 0
 
-    /// Forgets a transfer that has brought nothing during three calls.
-    /// - Returns: whether none is under way now, so that whatever is stored may be removed.
+    /// Abandons the transfer if no chunk has arrived during the last three calls.
+    /// - Returns: true if no transfer is in progress, so that stored chunks may be removed.
     mutating func giveUpIfIdle() -> Bool {
         idleCount += 1
         if let current = incoming, current.storing || current.installing || idleCount <= 3 { return false }
@@ -41,12 +41,13 @@ struct SnapshotReceiver {
         return true
     }
 
+    /// Handles a chunk from the leader and returns the actions to perform.
+    ///
     /// - Parameters:
-    ///   - commit: what this node has committed; nothing older is taken.
-    ///   - applied: what this node has applied, and so has on its disk.
-    ///   - formats: the snapshot formats that the state machine can install.
-    ///   - hasRoom: false while the disk is nearly full. Nothing more is stored then, not even of a transfer under way:
-    ///     the file would take the room that votes and configurations need.
+    ///   - commit: this node's commit index. Only newer snapshots are accepted.
+    ///   - applied: this node's applied index, through which its data is on disk.
+    ///   - hasDiskSpace: false while the disk is nearly full. No chunks are then stored, even for a transfer in
+    ///     progress, because votes and configurations need the space.
     mutating func chunk(
         _ chunk: SnapshotChunk, from: NodeID, commit: LogIndex, applied: LogIndex, formats: ClosedRange<UInt16>,
         hasRoom: Bool
@@ -60,33 +61,36 @@ struct SnapshotReceiver {
             incoming = nil
             return [noRoom(chunk, from), refuse(current.identifier, to: from)]
         }
-        guard chunk.offsetBytes == current.nextOffsetBytes, chunk.content == current.content, let piece = whole(chunk)
+        guard chunk.offsetBytes == current.nextOffsetBytes, chunk.content == current.content,
+            let verified = whole(chunk)
         else { return [ask(current.identifier, from, offset: current.nextOffsetBytes)] }
         current.storing = true
         incoming = current
-        return [.store(identifier: current.identifier, piece: piece)]
+        return [.store(identifier: current.identifier, piece: verified)]
     }
 
-    /// The first piece of a transfer that this node does not know. It need not be the first of the file.
+    /// Handles the first chunk received for an unknown transfer, which need not be the start of the file.
     private mutating func begin(
         _ chunk: SnapshotChunk, from: NodeID, commit: LogIndex, applied: LogIndex, formats: ClosedRange<UInt16>,
         hasRoom: Bool
     ) -> [Action] {
-        // A piece on its way to the disk or an install must be heard of first; its end names only the identifier, which
-        // another sender may use as well. The new sender will repeat itself.
+        // Wait for a pending write or installation to finish. Its completion carries only the identifier, which another
+        // sender may also use. The new sender will resend its chunk.
         guard incoming?.storing != true, incoming?.installing != true else { return [] }
-        // Identifiers of one sender grow: this is a late piece of a transfer that it gave up.
+        // A sender's identifiers increase, so this is a delayed chunk of an abandoned transfer.
         if let current = incoming, current.from == from, chunk.identifier < current.identifier { return [] }
-        // This node holds all of it already; only its answer to the entries was lost. A mere refusal would leave the leader,
-        // whose log begins after the snapshot, with nothing to offer but the same one again, for ever.
+        // This node already has the data, and only its acknowledgement was lost. Report success: after a rejection, a
+        // leader whose log starts after the snapshot would offer the same snapshot forever.
         if chunk.position.index <= applied { return [done(chunk.identifier, chunk.content.totalBytes, to: from)] }
         // The snapshot is not needed any more (catalogue bug 55).
         guard chunk.position.index > commit else { return [refuse(chunk.identifier, to: from)] }
         guard hasRoom else { return [noRoom(chunk, from), refuse(chunk.identifier, to: from)] }
         guard formats.contains(chunk.format) else {
             let problem =
-                "\(from) sends a snapshot of format \(chunk.format); this build reads formats \(formats.lowerBound) to "
-                + "\(formats.upperBound): run the same version on both"
+                """
+                \(from) sent a snapshot in format \(chunk.format), but this build reads formats \(formats.lowerBound) \
+                to \(formats.upperBound): run the same version on both nodes
+                """
             return [.problem(problem), refuse(chunk.identifier, to: from)]
         }
         guard chunk.totalBytes > 0 else { return [refuse(chunk.identifier, to: from)] }
@@ -100,10 +104,14 @@ struct SnapshotReceiver {
 
     private func noRoom(_ chunk: SnapshotChunk, _ from: NodeID) -> Action {
         .problem(
-            "\(from) sends a snapshot of \(chunk.totalBytes) bytes, which waits: the disk of this node is nearly full")
+            """
+            cannot receive a snapshot of \(chunk.totalBytes) bytes from \(from) yet: the disk of this node is nearly \
+            full
+            """
+        )
     }
 
-    /// The bytes of a chunk, if they are what was sent and lie within the file.
+    /// Returns the chunk's data if it is not empty, matches its checksum and lies within the file.
     private func whole(_ chunk: SnapshotChunk) -> Piece? {
         let (end, isBeyond) = chunk.offsetBytes.addingReportingOverflow(UInt64(chunk.bytes.count))
         guard !isBeyond, end <= chunk.totalBytes, !chunk.bytes.isEmpty, Checksum.crc32c(chunk.bytes) == chunk.checksum
@@ -111,7 +119,7 @@ struct SnapshotReceiver {
         return Piece(offsetBytes: chunk.offsetBytes, bytes: chunk.bytes)
     }
 
-    /// A piece is stored, or a beginning is made: `nextOffsetBytes` is where the next piece goes.
+    /// Handles the completion of a `begin` or `store` action. `nextOffsetBytes` is the offset of the next chunk.
     mutating func stored(identifier: UInt64, nextOffsetBytes: UInt64, problem: String?) -> [Action] {
         guard var current = incoming, current.identifier == identifier, current.storing else { return [] }
         current.storing = false
@@ -123,8 +131,8 @@ struct SnapshotReceiver {
         let isComplete = nextOffsetBytes == current.content.totalBytes
         current.installing = isComplete
         incoming = current
-        let ask = ask(identifier, current.from, offset: nextOffsetBytes)
-        return isComplete ? [ask, .install(identifier: identifier, content: current.content)] : [ask]
+        let request = ask(identifier, current.from, offset: nextOffsetBytes)
+        return isComplete ? [request, .install(identifier: identifier, content: current.content)] : [request]
     }
 
     mutating func installFinished(identifier: UInt64, installed: Bool, problem: String?) -> [Action] {

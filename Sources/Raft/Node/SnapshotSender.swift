@@ -1,16 +1,15 @@
-/// Streams snapshots to lagging peers: pinned on the apply lane, copied and read on the background lane, sent piece by
-/// piece, each asked for by the receiver.
+/// Streams snapshots to lagging peers. The state is pinned on the apply queue, copied and read on the background queue,
+/// and sent in chunks that the receiver requests one at a time.
 ///
-/// One copy serves all peers that wait at the same time, and is kept for a while after a transfer broke off: a peer that
-/// comes back goes on where it stopped, which it can only with the same file. This code owns the progress of each
-/// transfer, on the core lane. It must never hold more than one piece per peer in memory, or block apply, append or
-/// another peer.
+/// One snapshot file serves all peers that are waiting at the same time. It is retained for a while after an
+/// interruption, because a peer can resume only with the same file. The sender runs on the core queue, holds at most
+/// one chunk per peer in memory, and never blocks apply, append or another peer.
 struct SnapshotSender {
     struct Transfer {
         enum Stage: Equatable {
-            /// Refused or failed a moment ago; begins then.
+            /// Backing off until this time after a rejection or failure.
             case waiting(untilNanoseconds: UInt64)
-            /// The state is being pinned and copied, for this peer or for another that began before.
+            /// The state is being pinned and copied, for this peer or for one that started earlier.
             case copying
             case sending
         }
@@ -18,28 +17,29 @@ struct SnapshotSender {
         var identifier: UInt64
         var stage: Stage
         var file: SnapshotFile?
-        /// The peer will ask for the entries after this; nil while nothing is promised.
+        /// The peer will need the entries after this index, so they must not be compacted. nil until the transfer
+        /// starts.
         var heldIndex: LogIndex?
         /// When the receiver last showed that it is alive.
         var heardNanoseconds: UInt64
-        /// When the last piece was read for sending, and from where.
+        /// The time at which the last chunk was read for sending. `wantedBytes` is the offset of the requested chunk.
         var sentNanoseconds: UInt64 = 0
         var wantedBytes: UInt64 = 0
         var reading = false
-        /// The rate limit held the wanted piece back.
+        /// Whether the rate limit delayed the requested chunk.
         var held = false
     }
-    /// What the node is to do next.
+    /// An action for the node to perform.
     enum Action {
         case pin(peer: NodeID)
         case copy(peer: NodeID, work: @Sendable () -> Result<SnapshotFile, StateMachineError>)
         case read(peer: NodeID, identifier: UInt64, file: SnapshotFile, offsetBytes: UInt64, count: Int)
         case send(peer: NodeID, chunk: SnapshotChunk)
-        /// Tell the core; nil: failed.
+        /// Report the result to the core. A nil position means that the transfer failed.
         case finished(peer: NodeID, position: LogPosition?)
         case discard(SnapshotFile)
     }
-    /// The part of `NodeOptions` that is about sending.
+    /// The subset of `NodeOptions` that applies to sending snapshots.
     struct Limits {
         var chunkBytes: Int
         var bytesPerSecondMax: Int
@@ -59,8 +59,8 @@ struct SnapshotSender {
             keepNanoseconds = options.snapshotKeepNanoseconds
         }
     }
-    /// Where this node's log stands: a snapshot begun now is not older than `applied`, and one before `base` is of no use
-    /// to anybody, for the entries after it are gone.
+    /// The bounds of the local log. A new snapshot covers at least `applied`. A snapshot older than `base` is useless,
+    /// because the entries after it have been compacted.
     struct LogPlace {
         var applied: LogIndex
         var base: LogIndex
@@ -68,15 +68,15 @@ struct SnapshotSender {
 
     private let limits: Limits
     private var transfers: [Transfer] = []
-    /// What was delivered lately, once per peer: it still fetches the entries after it.
+    /// The recently delivered snapshot of each peer, which still has to fetch the entries after it.
     private var delivered: [(peer: NodeID, index: LogIndex, atNanoseconds: UInt64)] = []
-    /// Refusals and failures in a row, and when the peer may be tried again; at most one per peer.
+    /// Each peer's number of consecutive failures and the time of its next attempt.
     private var failures: [(peer: NodeID, count: Int, untilNanoseconds: UInt64)] = []
-    /// The copy of a transfer that broke off, at most one.
-    private var kept: (file: SnapshotFile, untilNanoseconds: UInt64)?
+    /// The snapshot file retained from an interrupted transfer, if any.
+    private var retained: (file: SnapshotFile, untilNanoseconds: UInt64)?
     private var rate: SnapshotRate
     private var nextIdentifier: UInt64
-    /// Where the last tick began, so that the rate limit is shared fairly.
+    /// The round-robin starting offset, which shares the rate limit fairly among transfers.
     private var rotation = 0
 
     init(firstIdentifier: UInt64, limits: Limits) {
@@ -87,27 +87,28 @@ struct SnapshotSender {
 
     private func place(of peer: NodeID) -> Int? { transfers.firstIndex { $0.peer == peer } }
 
-    /// The log has to be kept after this index; nil when nobody needs it.
+    /// The index after which the log must be retained for snapshot receivers, or nil if there are none.
     var heldIndex: LogIndex? { (transfers.compactMap(\.heldIndex) + delivered.map(\.index)).min() }
 
-    /// Nothing is under way and nothing is kept: time changes nothing.
-    var isIdle: Bool { transfers.isEmpty && delivered.isEmpty && kept == nil }
+    /// Whether there are no transfers and nothing is retained, so that ticks can be skipped.
+    var isIdle: Bool { transfers.isEmpty && delivered.isEmpty && retained == nil }
 
-    // MARK: Room
+    // MARK: Disk space
 
-    /// What a peer has fetched since its snapshot need not be held for it.
+    /// Records a peer's progress after its snapshot, which releases the entries that it has fetched.
     mutating func caughtUp(_ peer: NodeID, through index: LogIndex) {
-        guard let place = delivered.firstIndex(where: { $0.peer == peer }) else { return }
-        delivered[place].index = max(delivered[place].index, index)
+        guard let slot = delivered.firstIndex(where: { $0.peer == peer }) else { return }
+        delivered[slot].index = max(delivered[slot].index, index)
     }
 
-    /// Lets go of the copy that nobody is being sent, and of the log for peers that had a moment to fetch it.
+    /// Frees disk space by discarding the retained snapshot and releasing the log held for peers that have had time to
+    /// fetch it.
     mutating func makeRoom(nowNanoseconds now: UInt64) -> [Action] {
         delivered.removeAll { $0.atNanoseconds &+ 3 * limits.resendNanoseconds <= now }
         return dropKept()
     }
 
-    // MARK: Beginning
+    // MARK: Starting
 
     mutating func start(peer: NodeID, log: LogPlace, nowNanoseconds now: UInt64) -> [Action] {
         guard place(of: peer) == nil else { return [] }
@@ -123,33 +124,33 @@ struct SnapshotSender {
         return begin(transfers.count - 1, log: log, now)
     }
 
-    /// Takes a copy that is there, waits for one that is being made, or has one made.
-    private mutating func begin(_ place: Int, log: LogPlace, _ now: UInt64) -> [Action] {
-        let usable = (transfers.compactMap(\.file) + (kept.map { [$0.file] } ?? []))
+    /// Reuses an existing snapshot file, waits for one that is being created, or requests a new one.
+    private mutating func begin(_ slot: Int, log: LogPlace, _ now: UInt64) -> [Action] {
+        let usable = (transfers.compactMap(\.file) + (retained.map { [$0.file] } ?? []))
             .filter { $0.position.index >= log.base }
             .max { $0.position.index < $1.position.index }
         if let usable {
             var actions: [Action] = []
-            if let kept, kept.file.path == usable.path {
-                self.kept = nil
+            if let retained, retained.file.path == usable.path {
+                self.retained = nil
             } else {
                 actions = dropKept()
             }
-            return actions + assign(usable, to: place, now)
+            return actions + assign(usable, to: slot, now)
         }
-        let isBeingMade = transfers.indices.contains { $0 != place && transfers[$0].stage == .copying }
-        transfers[place].stage = .copying
-        transfers[place].heldIndex = log.applied
-        // One that is no longer of use makes room for the new one first.
-        return dropKept() + (isBeingMade ? [] : [.pin(peer: transfers[place].peer)])
+        let isBeingMade = transfers.indices.contains { $0 != slot && transfers[$0].stage == .copying }
+        transfers[slot].stage = .copying
+        transfers[slot].heldIndex = log.applied
+        // Discard the obsolete snapshot first to free space for the new one.
+        return dropKept() + (isBeingMade ? [] : [.pin(peer: transfers[slot].peer)])
     }
 
-    private mutating func assign(_ file: SnapshotFile, to place: Int, _ now: UInt64) -> [Action] {
-        transfers[place].stage = .sending
-        transfers[place].file = file
-        transfers[place].heldIndex = file.position.index
-        transfers[place].heardNanoseconds = now
-        return read(place, offsetBytes: 0, now)
+    private mutating func assign(_ file: SnapshotFile, to slot: Int, _ now: UInt64) -> [Action] {
+        transfers[slot].stage = .sending
+        transfers[slot].file = file
+        transfers[slot].heldIndex = file.position.index
+        transfers[slot].heardNanoseconds = now
+        return read(slot, offsetBytes: 0, now)
     }
 
     mutating func pinned(
@@ -157,7 +158,7 @@ struct SnapshotSender {
     )
         -> [Action]
     {
-        // The copy runs even when the transfer was given up meanwhile: the work holds the pin and must let go of it.
+        // Run the copy even if the transfer has been abandoned, because `work` holds the pin and must release it.
         [.copy(peer: peer, work: work)]
     }
 
@@ -167,18 +168,18 @@ struct SnapshotSender {
         var actions: [Action] = []
         switch result {
         case .failure(let error):
-            for place in transfers.indices.reversed() where transfers[place].stage == .copying {
-                // A look at the room costs little, so the pause stays short.
-                if error.isWantOfRoom, let known = failures.firstIndex(where: { $0.peer == transfers[place].peer }) {
+            for slot in transfers.indices.reversed() where transfers[slot].stage == .copying {
+                // Checking for disk space is cheap, so keep the backoff short.
+                if error.isWantOfRoom, let known = failures.firstIndex(where: { $0.peer == transfers[slot].peer }) {
                     failures[known].count = min(failures[known].count, 2)
                 }
-                actions += finish(place, position: nil, .failed, now)
+                actions += finish(slot, position: nil, .failed, now)
             }
         case .success(let file):
-            for place in transfers.indices where transfers[place].stage == .copying {
-                actions += assign(file, to: place, now)
+            for slot in transfers.indices where transfers[slot].stage == .copying {
+                actions += assign(file, to: slot, now)
             }
-            // Nobody waits any more: everyone was given up meanwhile.
+            // All transfers that were waiting for this file have been abandoned.
             if !isInUse(file) { actions += keep(file, now) }
         }
         return actions
@@ -186,21 +187,21 @@ struct SnapshotSender {
 
     // MARK: Sending
 
-    private mutating func read(_ place: Int, offsetBytes: UInt64, _ now: UInt64) -> [Action] {
-        guard let file = transfers[place].file, !transfers[place].reading else { return [] }
+    private mutating func read(_ slot: Int, offsetBytes: UInt64, _ now: UInt64) -> [Action] {
+        guard let file = transfers[slot].file, !transfers[slot].reading else { return [] }
         let count = Int(min(UInt64(limits.chunkBytes), file.sizeBytes - min(offsetBytes, file.sizeBytes)))
-        transfers[place].wantedBytes = offsetBytes
+        transfers[slot].wantedBytes = offsetBytes
         rate.refill(nowNanoseconds: now)
         guard rate.spend(count) else {
-            transfers[place].held = true
+            transfers[slot].held = true
             return []
         }
-        transfers[place].held = false
-        transfers[place].reading = true
-        transfers[place].sentNanoseconds = now
+        transfers[slot].held = false
+        transfers[slot].reading = true
+        transfers[slot].sentNanoseconds = now
         return [
             .read(
-                peer: transfers[place].peer, identifier: transfers[place].identifier, file: file,
+                peer: transfers[slot].peer, identifier: transfers[slot].identifier, file: file,
                 offsetBytes: offsetBytes, count: count)
         ]
     }
@@ -209,10 +210,10 @@ struct SnapshotSender {
         peer: NodeID, identifier: UInt64, offsetBytes: UInt64, result: Result<[UInt8], StateMachineError>,
         nowNanoseconds now: UInt64
     ) -> [Action] {
-        guard let place = place(of: peer), transfers[place].identifier == identifier, let file = transfers[place].file
+        guard let slot = place(of: peer), transfers[slot].identifier == identifier, let file = transfers[slot].file
         else { return [] }
-        transfers[place].reading = false
-        guard case .success(let bytes) = result else { return finish(place, position: nil, .failed, now) }
+        transfers[slot].reading = false
+        guard case .success(let bytes) = result else { return finish(slot, position: nil, .failed, now) }
         let chunk = SnapshotChunk(
             position: file.position, identifier: identifier, offsetBytes: offsetBytes, totalBytes: file.sizeBytes,
             checksum: Checksum.crc32c(bytes), fileDigest: file.digest, format: file.format,
@@ -221,80 +222,81 @@ struct SnapshotSender {
     }
 
     mutating func reply(from peer: NodeID, _ reply: SnapshotReply, nowNanoseconds now: UInt64) -> [Action] {
-        guard let place = place(of: peer), transfers[place].identifier == reply.identifier,
-            let file = transfers[place].file
+        guard let slot = place(of: peer), transfers[slot].identifier == reply.identifier,
+            let file = transfers[slot].file
         else { return [] }
         if reply.installed {
             delivered.removeAll { $0.peer == peer }
             delivered.append((peer, file.position.index, now))
-            return finish(place, position: file.position, .delivered, now)
+            return finish(slot, position: file.position, .delivered, now)
         }
-        if reply.refused { return finish(place, position: nil, .failed, now) }
-        transfers[place].heardNanoseconds = now
-        // All bytes are there: the receiver installs now. It is alive, and that may take a while. The last piece stays
-        // wanted: sent again later, it makes a receiver whose last answer was lost say that it needs nothing more.
+        if reply.refused { return finish(slot, position: nil, .failed, now) }
+        transfers[slot].heardNanoseconds = now
+        // The receiver has all bytes and is installing, which may take a while. The last chunk stays requested: if the
+        // final reply is lost, resending the chunk makes the receiver repeat it.
         if reply.nextOffsetBytes >= file.sizeBytes { return [] }
-        // A repeated answer must not make a second stream of pieces; should the piece be lost, `tick` sends it again.
-        if reply.nextOffsetBytes == transfers[place].wantedBytes { return [] }
-        return read(place, offsetBytes: reply.nextOffsetBytes, now)
+        // A duplicate reply must not start a second stream of chunks. If the chunk was lost, `tick` resends it.
+        if reply.nextOffsetBytes == transfers[slot].wantedBytes { return [] }
+        return read(slot, offsetBytes: reply.nextOffsetBytes, now)
     }
 
-    /// Sends the wanted piece again when nothing came back for a while (a message was lost), or when the rate limit held
-    /// it back. Gives a transfer up when the peer answers nothing any more, not even heartbeats (what it would get when it
-    /// comes back is stale), or when this transfer makes no progress for too long; the core probes the peer and may ask
-    /// again.
+    /// Resends chunks that were throttled or have had no reply, and aborts transfers that have stalled. It also aborts
+    /// a transfer whose peer does not respond to heartbeats, because the snapshot would be stale when the peer returns.
+    /// The core then probes the peer and may request another snapshot.
     mutating func tick(log: LogPlace, nowNanoseconds now: UInt64, isSilent: (NodeID) -> Bool) -> [Action] {
         delivered.removeAll { $0.atNanoseconds &+ limits.timeoutNanoseconds <= now }
         var actions: [Action] = []
-        if let kept, kept.untilNanoseconds <= now || kept.file.position.index < log.base { actions += dropKept() }
-        for place in transfers.indices.reversed() { actions += tick(place, log: log, now, isSilent) }
+        if let retained, retained.untilNanoseconds <= now || retained.file.position.index < log.base {
+            actions += dropKept()
+        }
+        for slot in transfers.indices.reversed() { actions += tick(slot, log: log, now, isSilent) }
         rotation &+= 1
         let count = transfers.count
         for step in 0..<count {
-            let place = (rotation + step) % count
-            let transfer = transfers[place]
+            let slot = (rotation + step) % count
+            let transfer = transfers[slot]
             guard transfer.stage == .sending, !transfer.reading else { continue }
             if transfer.held || transfer.sentNanoseconds &+ limits.resendNanoseconds <= now {
-                actions += read(place, offsetBytes: transfer.wantedBytes, now)
+                actions += read(slot, offsetBytes: transfer.wantedBytes, now)
             }
         }
         return actions
     }
 
     private mutating func tick(
-        _ place: Int, log: LogPlace, _ now: UInt64, _ isSilent: (NodeID) -> Bool
+        _ slot: Int, log: LogPlace, _ now: UInt64, _ isSilent: (NodeID) -> Bool
     ) -> [Action] {
-        let transfer = transfers[place]
+        let transfer = transfers[slot]
         switch transfer.stage {
         case .waiting(let until):
-            if isSilent(transfer.peer) { return finish(place, position: nil, .brokenOff, now) }
-            return until <= now ? begin(place, log: log, now) : []
+            if isSilent(transfer.peer) { return finish(slot, position: nil, .brokenOff, now) }
+            return until <= now ? begin(slot, log: log, now) : []
         case .copying:
             return []
         case .sending:
             guard !transfer.reading else { return [] }
-            if isSilent(transfer.peer) { return finish(place, position: nil, .brokenOff, now) }
-            // What the rate limit held back is not the peer's silence.
-            if transfer.held { transfers[place].heardNanoseconds = now }
-            guard transfers[place].heardNanoseconds &+ limits.timeoutNanoseconds <= now else { return [] }
-            return finish(place, position: nil, .stuck, now)
+            if isSilent(transfer.peer) { return finish(slot, position: nil, .brokenOff, now) }
+            // Time spent throttled does not count toward the timeout.
+            if transfer.held { transfers[slot].heardNanoseconds = now }
+            guard transfers[slot].heardNanoseconds &+ limits.timeoutNanoseconds <= now else { return [] }
+            return finish(slot, position: nil, .stuck, now)
         }
     }
 
-    // MARK: Ending
+    // MARK: Finishing
 
     private enum Ending {
         case delivered
-        /// Refused by the peer, or the copy cannot be made or read: not with this file again, and not at once.
+        /// The peer rejected the snapshot, or it could not be created or read. Discard the file and back off.
         case failed
-        /// No progress: later, with the same file.
+        /// The transfer made no progress. Keep the file and back off.
         case stuck
-        /// The peer is gone: when it comes back it goes on.
+        /// The peer is unreachable. Keep the file so that it can resume.
         case brokenOff
     }
 
-    private mutating func finish(_ place: Int, position: LogPosition?, _ ending: Ending, _ now: UInt64) -> [Action] {
-        let transfer = transfers.remove(at: place)
+    private mutating func finish(_ slot: Int, position: LogPosition?, _ ending: Ending, _ now: UInt64) -> [Action] {
+        let transfer = transfers.remove(at: slot)
         var actions: [Action] = [.finished(peer: transfer.peer, position: position)]
         switch ending {
         case .delivered: failures.removeAll { $0.peer == transfer.peer }
@@ -307,7 +309,8 @@ struct SnapshotSender {
         return actions
     }
 
-    /// Doubles from `retryNanosecondsMin` to `retryNanosecondsMax`: each try costs a copy of the state.
+    /// Doubles the retry delay from `retryNanosecondsMin` up to `retryNanosecondsMax`, because each attempt copies the
+    /// state.
     private mutating func backOff(_ peer: NodeID, _ now: UInt64) {
         let before = failures.first { $0.peer == peer }?.count ?? 0
         failures.removeAll { $0.peer == peer }
@@ -318,21 +321,21 @@ struct SnapshotSender {
 
     private func isInUse(_ file: SnapshotFile) -> Bool { transfers.contains { $0.file?.path == file.path } }
 
-    /// The newer copy stays.
+    /// Retains `file` for resuming, unless a newer snapshot is already retained.
     private mutating func keep(_ file: SnapshotFile, _ now: UInt64) -> [Action] {
-        if let kept, kept.file.position.index > file.position.index { return [.discard(file)] }
+        if let retained, retained.file.position.index > file.position.index { return [.discard(file)] }
         let actions = dropKept()
-        kept = (file, now &+ limits.keepNanoseconds)
+        retained = (file, now &+ limits.keepNanoseconds)
         return actions
     }
 
     private mutating func dropKept() -> [Action] {
-        guard let file = kept?.file else { return [] }
-        kept = nil
+        guard let file = retained?.file else { return [] }
+        retained = nil
         return isInUse(file) ? [] : [.discard(file)]
     }
 
-    /// Leadership is lost: nobody is sent anything any more. The copy stays a while, for leadership may come back.
+    /// Aborts all transfers after leadership is lost. The newest file is retained in case this node leads again.
     mutating func abandonAll(nowNanoseconds now: UInt64) -> [Action] {
         var files: [SnapshotFile] = []
         for file in transfers.compactMap(\.file) where !files.contains(file) { files.append(file) }

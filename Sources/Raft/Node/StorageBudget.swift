@@ -1,11 +1,11 @@
-/// Divides a node's room among what it keeps beside its data.
+/// Scales a node's log, buffer and checkpoint limits to its disk capacity.
 ///
-/// Each part has a limit in bytes and a share of the room, and the smaller one counts. The shares add up to less than a
-/// fifth, so that a disk of 2.5 times the data holds all of them, the data, and one snapshot.
+/// Each limit is the smaller of its configured size and a share of the capacity. The shares add up to less than a
+/// fifth, so a disk 2.5 times the size of the data holds them, the data and one snapshot.
 public struct StorageBudget: Hashable, Sendable {
-    /// What the node's files take, plus what is free beside them.
+    /// The size of the node's files plus the free space on their disk.
     public let roomBytes: UInt64
-    /// The shares are multiples of this: a 64th of the room, but enough for the largest entry.
+    /// The unit of the shares: 1/64 of the capacity, but at least enough for the largest entry.
     public let unitBytes: Int
     private let segmentBytesMax: Int
     private let entryBytesMax: Int
@@ -22,11 +22,12 @@ public struct StorageBudget: Hashable, Sendable {
     }
 
     public var segmentBytes: Int { min(segmentBytesMax, unitBytes) }
-    /// With less free than this, new writes are refused.
+    /// The low watermark. With less free space, new writes are rejected.
     public var lowMarkBytes: Int { max(0, min(4 * segmentBytes, 2 * unitBytes)) }
-    /// A snapshot leaves this much free, so that the log's next segment does not cross the low mark.
+    /// The space that a snapshot must leave free, so that the log's next segment does not cross the low watermark.
     public var snapshotMarginBytes: Int { lowMarkBytes + max(0, segmentBytes) }
 
+    /// Returns `options` with the segment size, low watermark and log retention scaled to this budget.
     public func fit(_ options: LogOptions) -> LogOptions {
         var options = options
         options.segmentBytes = segmentBytes
@@ -37,6 +38,7 @@ public struct StorageBudget: Hashable, Sendable {
         return options
     }
 
+    /// Returns `options` with the checkpoint interval and apply batch size scaled to this budget.
     public func fit(_ options: NodeOptions) -> NodeOptions {
         var options = options
         options.checkpointBytes = min(options.checkpointBytes, unitBytes / 2)
@@ -44,7 +46,8 @@ public struct StorageBudget: Hashable, Sendable {
         return options
     }
 
-    /// Entries that are accepted and not yet applied cannot be cut from the log.
+    /// Returns `options` with the uncommitted and unapplied bytes limited to this budget, because such entries cannot
+    /// be compacted.
     public func fit(_ options: CoreOptions) -> CoreOptions {
         var options = options
         options.uncommittedBytesMax = min(options.uncommittedBytesMax, 2 * unitBytes)

@@ -1,13 +1,15 @@
 import Synchronization
 
-/// What a node cannot do on its disk at present. Every lane notes its own problems here, so that operators see them
-/// and the other lanes give back room that they can do without.
+/// The node's current storage problems. Each queue records its own, so that operators can see them and the other queues
+/// can release disk space.
 public final class StorageProblems: Sendable {
+    /// The component that has a problem.
     public enum Kind: String, CaseIterable, Sendable {
         case log, apply, database
         case snapshotOut = "snapshot_out"
         case snapshotIn = "snapshot_in"
     }
+    /// An ongoing problem and its message for operators.
     public struct Problem: Hashable, Sendable {
         public var kind: Kind
         public var text: String
@@ -19,7 +21,7 @@ public final class StorageProblems: Sendable {
         var isNearLowMark = false
     }
     private let state = Mutex(State())
-    /// Takes a line for the log of the process, on any lane.
+    /// Writes a line to the process log. It may be called on any queue.
     let tell: Listener
 
     public init(tell: @escaping Listener = { _, _ in }) { self.tell = tell }
@@ -28,15 +30,15 @@ public final class StorageProblems: Sendable {
 
     func has(_ kind: Kind) -> Bool { state.withLock { $0.problems.contains { $0.kind == kind } } }
 
-    /// Whether what is kept only to save work later should go now.
+    /// Whether disk space is short, so that data retained only as an optimization should be released.
     var isRoomShort: Bool {
         state.withLock { state in state.isNearLowMark || state.problems.contains { $0.kind != .database } }
     }
 
     func setNearLowMark(_ isNear: Bool) { state.withLock { $0.isNearLowMark = isNear } }
 
-    /// Only the beginning and the end of a problem are told, not each try.
-    /// - Parameter text: nil when the problem is over.
+    /// Sets or clears a problem. Only its start and end are logged, not every retry.
+    /// - Parameter text: the message, or nil if the problem is resolved.
     func set(_ kind: Kind, _ text: String?) {
         let before = state.withLock { state in
             let before = state.problems.first { $0.kind == kind }
@@ -45,6 +47,6 @@ public final class StorageProblems: Sendable {
             return before
         }
         if before == nil, let text { tell(text, true) }
-        if let before, text == nil { tell("this is over: \(before.text)", false) }
+        if let before, text == nil { tell("resolved: \(before.text)", false) }
     }
 }

@@ -1,30 +1,28 @@
 import Synchronization
 
-/// Who waits for a proposal to be applied here, or for a read to be safe here.
-///
-/// This code owns the two tables and their deadlines; they are shared by callers, the core lane and the apply lane
-/// behind one lock that is taken once per batch. It must never complete a waiter twice, or hold the lock while
-/// completing one.
-
-/// How a proposal ended, as far as this node knows.
+/// The outcome of a proposal, as far as this node knows.
 public enum ProposalResult: Sendable, Equatable {
     /// Committed and applied on this node, with the state machine's outcome.
     case applied(index: LogIndex, outcome: [UInt8])
-    /// Refused before it was appended anywhere: it did not and will not happen.
+    /// The proposal was not applied and never will be.
     case refused(RefusalReason)
-    /// It was handed on and its end was not seen in time: it may or may not happen.
+    /// The proposal was submitted, but its outcome was not seen in time. It may or may not take effect.
     case unknown
 }
 
-/// How a read barrier ended.
+/// The outcome of a read barrier.
 public enum ReadResult: Sendable, Equatable {
-    /// The local state machine contains everything acknowledged before the barrier was asked for.
+    /// The local state machine contains every write acknowledged before the barrier was requested.
     case ready(applied: LogIndex)
     case refused(RefusalReason)
     /// Leadership could not be confirmed in time; nothing was read.
     case timedOut
 }
 
+/// The local clients that are waiting for a proposal to be applied or for a read barrier, with their deadlines.
+///
+/// Callers, the core queue and the apply queue share it behind one lock, which is taken once per batch. A waiter is
+/// completed exactly once, and never while the lock is held.
 final class Waiters: Sendable {
     private struct ProposalWaiter {
         var costBytes: Int
@@ -61,7 +59,7 @@ final class Waiters: Sendable {
             return waiter
         }
 
-        /// Why nobody more may wait; nil when one may.
+        /// Returns the reason to reject a new waiter, or nil to accept it.
         func refusal(waiting: Int, countMax: Int) -> RefusalReason? {
             if isStopped { return .stopping }
             return waiting < countMax ? nil : .overloaded
@@ -69,9 +67,9 @@ final class Waiters: Sendable {
     }
 
     private let node: NodeID
-    /// Upper bits of every nonce: they grow with every run of the node, so an old entry never answers a new caller.
+    /// The upper bits of every nonce. They increase with each run, so an old entry never completes a new waiter.
     private let run: UInt64
-    /// Bits of a nonce below those of the run: enough for ten thousand proposals a second in three years without restart.
+    /// The number of nonce bits below the run number, enough for 10,000 proposals a second for three years.
     private static let countBits: UInt64 = 40
     private let countMax: Int
     private let bytesMax: Int
@@ -79,14 +77,15 @@ final class Waiters: Sendable {
 
     init(node: NodeID, run: UInt32, countMax: Int, bytesMax: Int = .max, applied: LogIndex) {
         self.node = node
-        precondition(run <= RunCounter.numberMax, "the run's number has no place in a nonce")
+        precondition(run <= RunCounter.numberMax, "the run number does not fit in a nonce")
         self.run = UInt64(run) << Self.countBits
         self.countMax = countMax
         self.bytesMax = bytesMax
         self.state = Mutex(State(applied: applied))
     }
 
-    /// nil when it was refused, which `complete` was told. The first one fits whatever its size.
+    /// Registers a proposal. If it is rejected, calls `complete` and returns nil. The first proposal is accepted
+    /// whatever its size.
     func addProposal(
         costBytes: Int = 0, deadlineNanoseconds: UInt64, _ complete: @escaping @Sendable (ProposalResult) -> Void
     ) -> ProposalID? {
@@ -95,9 +94,9 @@ final class Waiters: Sendable {
             guard state.proposals.isEmpty || state.proposalBytes <= bytesMax - costBytes else {
                 return (0, .overloaded)
             }
-            // Only proposals use numbers up: what reads take would be missing from the leaders' windows of these.
+            // Reads use a separate counter, so that they do not use up the leader's deduplication window.
             state.proposalCount += 1
-            precondition(state.proposalCount >> Self.countBits == 0, "this run has no nonce left")
+            precondition(state.proposalCount >> Self.countBits == 0, "this run has used all its proposal nonces")
             let nonce = run | state.proposalCount
             state.add(
                 ProposalWaiter(
@@ -109,7 +108,7 @@ final class Waiters: Sendable {
         return refusal == nil ? ProposalID(origin: node, nonce: nonce) : nil
     }
 
-    /// nil when it was refused, which `complete` was told.
+    /// Registers a read. If it is rejected, calls `complete` and returns nil.
     func addRead(deadlineNanoseconds: UInt64, _ complete: @escaping @Sendable (ReadResult) -> Void) -> ReadID? {
         let (id, refusal) = state.withLock { state -> (UInt64, RefusalReason?) in
             if let refusal = state.refusal(waiting: state.reads.count, countMax: countMax) { return (0, refusal) }
@@ -121,18 +120,19 @@ final class Waiters: Sendable {
         return refusal == nil ? ReadID(id) : nil
     }
 
-    /// The core lane reports that these proposals were appended or forwarded in `term`.
+    /// Records that these proposals were appended or forwarded in `term`. Called on the core queue.
     func handedOn(_ proposals: [Proposal], term: Term) {
         state.withLock { state in
             for proposal in proposals { state.setTerm(term, nonce: proposal.id.nonce) }
         }
     }
 
-    /// The apply lane reports that `entries` are applied with these outcomes. The first entry of a later term also
-    /// settles what was handed on before that term and is not applied: terms never decrease along the log and a leader
-    /// takes up only what was forwarded in its own term, so it can never be applied any more. It may safely be proposed
-    /// again. For the same reason an entry of another term than its waiter's is not that waiter's, whatever its number
-    /// says.
+    /// Completes the waiters for `entries` with their outcomes. Called on the apply queue.
+    ///
+    /// The first entry of a new term also rejects all proposals submitted in earlier terms. They can never be applied,
+    /// because terms never decrease in the log and a leader accepts only proposals forwarded in its own term, so they
+    /// are safe to retry. For the same reason, an entry completes a waiter only if its term matches as well as its
+    /// nonce.
     func applied(entries: ArraySlice<Entry>, outcomes: [[UInt8]]) {
         guard let last = entries.last else { return }
         var done: [(ProposalWaiter, ProposalResult)] = []
@@ -154,8 +154,8 @@ final class Waiters: Sendable {
         for (waiter, result) in reads { waiter.complete(result) }
     }
 
-    /// The apply lane reports that a snapshot through `position` was installed. What was handed on up to its term may
-    /// be in it or not.
+    /// Handles the installation of a snapshot through `position`. Proposals submitted up to its term may or may not be
+    /// included, so their result is unknown. Called on the apply queue.
     func installed(through position: LogPosition) {
         let (proposals, reads) = state.withLock { state in
             state.appliedTerm = max(state.appliedTerm, position.term)
@@ -179,21 +179,21 @@ final class Waiters: Sendable {
         let count = state.parked.firstIndex { $0.index > state.applied } ?? state.parked.count
         guard count > 0 else { return [] }
         var done: [(ReadWaiter, ReadResult)] = []
-        for parked in state.parked[..<count] {
-            guard let waiter = state.reads.removeValue(forKey: parked.read.rawValue) else { continue }
+        for pending in state.parked[..<count] {
+            guard let waiter = state.reads.removeValue(forKey: pending.read.rawValue) else { continue }
             done.append((waiter, .ready(applied: state.applied)))
         }
         state.parked.removeFirst(count)
         return done
     }
 
-    /// How many proposals of this node wait, and whether a confirmed read waits for apply.
+    /// The number of waiting local proposals, and whether a confirmed read is waiting for apply.
     var urgency: (proposals: Int, hasParkedRead: Bool) {
         state.withLock { ($0.proposals.count, !$0.parked.isEmpty) }
     }
 
-    /// The core lane reports that leadership was confirmed for `reads`; they may go as soon as `index` is applied
-    /// (invariant 10). Returns whether any has to wait for that.
+    /// Releases `reads` once `index` is applied, now that leadership is confirmed (invariant 10). Returns whether they
+    /// have to wait for apply. Called on the core queue.
     func readReady(_ reads: [ReadID], index: LogIndex) -> Bool {
         let done = state.withLock { state -> [(ReadWaiter, ReadResult)]? in
             if index <= state.applied {
@@ -201,10 +201,10 @@ final class Waiters: Sendable {
                     state.reads.removeValue(forKey: read.rawValue).map { ($0, .ready(applied: state.applied)) }
                 }
             }
-            let place = state.parked.lastIndex { $0.index <= index }.map { $0 + 1 } ?? 0
-            // Those that expired while they were being confirmed are gone.
+            let insertionIndex = state.parked.lastIndex { $0.index <= index }.map { $0 + 1 } ?? 0
+            // Skip reads that expired while they were being confirmed.
             let waiting = reads.filter { state.reads[$0.rawValue] != nil }
-            state.parked.insert(contentsOf: waiting.map { (index: index, read: $0) }, at: place)
+            state.parked.insert(contentsOf: waiting.map { (index: index, read: $0) }, at: insertionIndex)
             return nil
         }
         for (waiter, result) in done ?? [] { waiter.complete(result) }
@@ -223,7 +223,7 @@ final class Waiters: Sendable {
         for waiter in done { waiter.complete(.refused(reason)) }
     }
 
-    /// Ends everything whose deadline is at or before `now`; `UInt64.max` ends all.
+    /// Completes all waiters whose deadline is at or before `now`. `UInt64.max` completes all of them.
     func expire(nowNanoseconds now: UInt64) {
         let (proposals, reads) = state.withLock { state -> ([ProposalWaiter], [ReadWaiter]) in
             let lateProposals = state.proposals.filter { $0.value.deadlineNanoseconds <= now }
@@ -240,7 +240,7 @@ final class Waiters: Sendable {
         for waiter in reads { waiter.complete(.timedOut) }
     }
 
-    /// Ends everything that waits and turns away whatever still comes, so that nobody waits for a node that stopped.
+    /// Completes all waiters and rejects new ones, so that no client waits on a stopped node.
     func stop() {
         state.withLock { $0.isStopped = true }
         expire(nowNanoseconds: .max)

@@ -2,10 +2,10 @@ import NIOCore
 import NIOPosix
 import Raft
 
-/// The lane whose thread is a SwiftNIO event loop: the core runs here, beside the channels of its peers, so that a
-/// message costs no thread hop.
+/// A serial queue that runs on a SwiftNIO event loop. The core shares this loop with its peers' channels, so messages
+/// need no thread hop.
 ///
-/// This lane must never run blocking work; that belongs on a `ThreadLane`.
+/// It must never run blocking work, which belongs on a `ThreadQueue`.
 public final class EventLoopLane: Lane {
     public let eventLoop: any EventLoop
 

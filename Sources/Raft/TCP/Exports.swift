@@ -1,3 +1,4 @@
-// Addresses are part of the transport's surface. They are parsed in `Intake`, because requests name them too.
+// Re-exports the address types used in the transport's API. They live in `TextFormats` because requests contain
+// addresses too.
 
 @_exported import TextFormats

@@ -2,11 +2,10 @@ import NIOCore
 import Raft
 import TLS
 
-/// One accepted connection: hello first, then messages of that peer only.
+/// Handles an accepted connection: first the handshake, then messages from that peer only.
 ///
-/// This code owns the decoder of its bytes and the batch of one read. It must never hold more of a stranger than one
-/// small frame, or continue after bytes that cannot be read: TCP delivered them in order, so the sender is wrong or not
-/// who it was.
+/// It buffers at most one small frame from an unidentified client, and delivers messages in one batch per read. Any
+/// undecodable data closes the connection: TCP preserves order, so the sender must be faulty or an impostor.
 final class InboundConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
@@ -25,8 +24,7 @@ final class InboundConnection: ChannelInboundHandler {
     private var batch: [Message] = []
     private var batchBytes = 0
     private var handshakeTimeout: Scheduled<Void>?
-    /// Until the peer is known to be present, this holds what it began with, and what it was asked to find in its
-    /// history.
+    /// The peer's hello and the runs it was asked to verify. Cleared once the peer has confirmed them.
     private var greeting: (hello: Hello, known: [RunMark])?
 
     init(core: TransportCore) { self.core = core }
@@ -70,7 +68,7 @@ final class InboundConnection: ChannelInboundHandler {
             let hint = error == .notTLS ? "; start it with --certs, or this node with --allow-plain nodes" : ""
             return close(context, because: "\(error)\(hint)")
         }
-        core.logger.debug("connection of a peer failed", metadata: ["reason": "\(error)"])
+        core.logger.debug("a connection from a peer failed", metadata: ["reason": "\(error)"])
         phase = .closing
         context.close(promise: nil)
     }
@@ -108,7 +106,7 @@ final class InboundConnection: ChannelInboundHandler {
         core.deliver(messages, from: peer, bytes: bytes)
     }
 
-    /// The peer found itself in what this node remembers of it.
+    /// Records that the peer has confirmed that its history contains the runs known to this node.
     private func isPresent() {
         guard let (hello, known) = greeting else { return }
         greeting = nil
@@ -117,11 +115,11 @@ final class InboundConnection: ChannelInboundHandler {
 
     private func readHello(_ buffer: ByteBuffer, context: ChannelHandlerContext) throws {
         if decoder.unfinishedBytes == 0, buffer.readableBytesView.starts(with: [0x16, 0x03]) {
-            return close(context, because: "the other side speaks TLS, and this node was started without --certs")
+            return close(context, because: "the peer is using TLS, but this node was started without --certs")
         }
         try buffer.withUnsafeReadableBytes { bytes in
             try decoder.feed(bytes) { body throws(WireError) in
-                // The dialler waits for the welcome, so nothing may follow its hello.
+                // The dialer must wait for the welcome, so nothing may follow its hello.
                 guard hello == nil else { throw .notAHandshake }
                 do throws(WireError) {
                     guard case .hello(let value) = try ControlFrame.decode(body) else { throw .notAHandshake }
@@ -143,7 +141,7 @@ final class InboundConnection: ChannelInboundHandler {
     }
 
     private func answer(_ hello: Hello, context: ChannelHandlerContext) {
-        // This comes first, because even a refusal tells something of the cluster.
+        // Check the certificate first, because even a refusal reveals information about the cluster.
         if let tls, let reason = core.security?.refusal(of: tls, as: hello.from) {
             return close(context, because: reason)
         }
@@ -155,7 +153,9 @@ final class InboundConnection: ChannelInboundHandler {
         }
         if let reason = core.admit(hello, on: context.channel, isEncrypted: tls != nil) {
             let proof = version >= Hello.claimsVersion ? core.admission.proof(to: hello.from) : nil
-            refuse(reason, proof: proof, context: context, because: "\(hello.from) wants \(hello.to): \(reason)")
+            refuse(
+                reason, proof: proof, context: context,
+                because: "\(hello.from) tried to connect to \(hello.to): \(reason)")
             return
         }
         phase = .open(hello.from)
@@ -170,10 +170,10 @@ final class InboundConnection: ChannelInboundHandler {
 
     private func refuse(
         _ reason: HandshakeRefusal.Reason, proof: RefusalProof? = nil, context: ChannelHandlerContext,
-        because words: String
+        because detail: String
     ) {
         phase = .closing
-        core.complain("refused a connection", of: context.channel, reason: words)
+        core.complain("refused a connection", of: context.channel, reason: detail)
         let version = core.options.protocolVersions.upperBound
         let refusal = HandshakeRefusal(reason: reason, from: core.nodeID, protocolVersion: version)
         let promise = context.eventLoop.makePromise(of: Void.self)
@@ -193,7 +193,7 @@ final class InboundConnection: ChannelInboundHandler {
 }
 
 extension ControlFrame {
-    /// The whole frame. Control frames have a fixed size far below every limit.
+    /// Encodes the complete frame. Control frames are always far smaller than the frame size limits.
     func frame(allocator: ByteBufferAllocator) -> ByteBuffer {
         let body = encode()
         let size = Frame.headerBytes + body.count

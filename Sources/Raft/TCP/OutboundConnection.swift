@@ -2,9 +2,8 @@ import NIOCore
 import Raft
 import TLS
 
-/// The reading side of a dialled connection: one answer to the handshake, then nothing but its end.
-///
-/// This connection must never accept messages; peers send those over connections that they dial.
+/// Reads the handshake response on an outbound connection. Any further frame is an error, because peers send messages
+/// only on connections that they dial.
 final class OutboundConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 

@@ -4,10 +4,10 @@ import NIOPosix
 import Raft
 import TLS
 
-/// This node's connection to one peer: dialled, greeted, used for sending, and dialled again when it breaks.
+/// The outbound connection to one peer. It dials, performs the handshake, sends messages and redials with backoff.
 ///
-/// This code owns its channel, the unwritten messages and the pauses between dials. It lives on the transport's event
-/// loop. It must never keep messages for a peer that is not connected, or hold more than `writeBufferBytesMax` bytes.
+/// It is confined to the transport's event loop. It drops messages while the peer is not connected, and buffers at most
+/// `writeBufferBytesMax` bytes.
 final class PeerLink {
     private enum Phase {
         case idle
@@ -17,35 +17,35 @@ final class PeerLink {
         case ready(any Channel)
         case stopped
     }
-    /// Unwritten messages leave before the end of the turn when they are this many bytes.
+    /// Buffered messages are flushed before the end of the turn once they reach this size.
     private static let writeBytes = 256 << 10
 
     let peer: NodeID
     var statistics: PeerStatistics
-    /// What this connection's messages are written in; agreed on in the handshake.
+    /// The message layout version negotiated in the handshake.
     private var layout = MessageCodec.version
     private let core: TransportCore
-    /// Where the cluster knows the peer.
+    /// The peer's address according to the cluster configuration.
     private var known: PeerAddress
-    /// Where the peer says that it is, if that is another place. While it does not answer, both are tried in turn: the
-    /// peer may have moved, or tell a name that only its own machine can resolve.
-    private var told: PeerAddress?
+    /// The address that the peer advertises, if it differs. While the peer is unreachable, the two are tried
+    /// alternately: it may have moved, or may advertise a name that only its own machine resolves.
+    private var advertised: PeerAddress?
     private var phase = Phase.idle
-    /// Grows with every dial and every end, so that news of an older connection is recognised and ignored.
+    /// Increases with every dial and close, so that callbacks for an earlier connection are ignored.
     private var generation: UInt64 = 0
     private var tls = DialledTLS.unused
     private var failuresInARow = 0
     private var wasConnected = false
-    /// The answer to the latest dial, when it was a refusal.
+    /// The peer's refusal of the latest dial, if any.
     private var refusal: HandshakeRefusal?
     private var loggedRefusal: HandshakeRefusal?
-    /// Why this node turned the peer away at the latest dial.
+    /// The reason why this node rejected the peer in the latest dial, if it did.
     private var rejection: HandshakeRefusal.Reason?
     private var readySince: NIODeadline?
     private var problem: String?
     private var unwritten = ByteBuffer()
     private var unwrittenMessages: UInt64 = 0
-    /// Given to the channel, not yet taken by the kernel.
+    /// Bytes passed to the channel but not yet written to the kernel.
     private var writingBytes = 0
 
     init(peer: NodeID, address: PeerAddress, core: TransportCore) {
@@ -66,9 +66,9 @@ final class PeerLink {
 
     // MARK: Sending
 
-    /// Encodes the message behind those already waiting.
+    /// Encodes the message into the write buffer, or drops it if the link is down or the buffer is full.
     ///
-    /// - Returns: whether the link has become one that needs `flush`.
+    /// - Returns: true if the link now needs a `flush` and did not before.
     func enqueue(_ message: Message) -> Bool {
         guard case .ready = phase else {
             statistics.messagesDropped += 1
@@ -83,7 +83,8 @@ final class PeerLink {
             core.logger.error("cannot send a message", metadata: ["peer": "\(peer)", "reason": "\(error)"])
             return false
         }
-        // An empty queue takes any message, so that a bound below the frame limit delays but never stops a large one.
+        // An empty queue accepts any message, so that a buffer limit below the frame limit cannot block a large one
+        // forever.
         guard queuedBytes == 0 || queuedBytes + frameBytes <= core.options.writeBufferBytesMax else {
             statistics.messagesDropped += 1
             return false
@@ -110,7 +111,7 @@ final class PeerLink {
         channel.writeAndFlush(unwritten).assumeIsolated().whenComplete { _ in
             if self.generation == mine { self.writingBytes -= bytes }
         }
-        // When the kernel took everything at once nobody else holds the memory any more and it is used again.
+        // If the kernel accepted the whole write, the buffer is uniquely referenced again and can be reused.
         if unwritten.capacity > 2 * PeerLink.writeBytes {
             unwritten = channel.allocator.buffer(capacity: PeerLink.writeBytes)
         } else {
@@ -146,38 +147,39 @@ final class PeerLink {
             }
     }
 
-    /// The peer has connected to this node and said where it is; nil: where the cluster knows it.
+    /// Records the address that the peer advertised when it connected. nil means to use the configured address.
     func heard(of address: PeerAddress?) {
-        guard address != told else { return }
-        told = address
-        // A connection that works is left alone. If the machine is gone, it ends by itself within seconds.
+        guard address != advertised else { return }
+        advertised = address
+        // Leave an established connection alone. If its machine is gone, it times out within seconds.
         if case .waiting = phase { statistics.address = address ?? known }
     }
 
-    /// Whether the link stays when the cluster knows the peer at `address`.
+    /// Adopts `address` as the configured address if this link already uses it. Returns false if the link must be
+    /// replaced.
     func goes(to address: PeerAddress) -> Bool {
         guard address == known || (address == statistics.address && statistics.isConnected) else { return false }
         known = address
-        if told == address { told = nil }
+        if advertised == address { advertised = nil }
         return true
     }
 
-    /// The peer has just connected to this node, so it is worth dialling it now rather than after the pause.
+    /// Dials immediately instead of waiting for the backoff, because the peer has just connected to this node.
     func peerIsUp() {
         guard case .waiting(let pause) = phase, refusal == nil, rejection == nil else { return }
         pause.cancel()
         dial()
     }
 
-    /// A peer that was restarted with certificates between the offer of TLS and the plain dial takes that dial. Its own
-    /// connection then shows that it can do better.
+    /// Closes a plaintext link if the peer's inbound connection uses TLS. That happens when the peer restarts with
+    /// certificates between the TLS attempt and the plaintext fallback.
     func leavePlain() {
         guard case .ready(let channel) = phase, tls == .unused, core.inbound[peer]?.isEncrypted == true else { return }
-        problem = "it speaks TLS now"
+        problem = "the peer now uses TLS"
         channel.close(promise: nil)
     }
 
-    /// - Returns: the channel that is left to be closed.
+    /// Stops the link and returns its channel, if any, for the caller to close.
     func stop() -> (any Channel)? {
         let channel: (any Channel)?
         switch phase {
@@ -201,7 +203,7 @@ final class PeerLink {
         let limit = TimeAmount.milliseconds(Int64(core.options.handshakeTimeoutMilliseconds))
         let timeout = core.eventLoop.assumeIsolated().scheduleTask(in: limit) {
             guard self.generation == mine, case .greeting = self.phase else { return }
-            self.problem = "no answer to the handshake within \(self.core.options.handshakeTimeoutMilliseconds) ms"
+            self.problem = "no response to the handshake within \(self.core.options.handshakeTimeoutMilliseconds) ms"
             channel.close(promise: nil)
         }
         phase = .greeting(channel, timeout: timeout)
@@ -220,7 +222,8 @@ final class PeerLink {
         sendHello(channel)
     }
 
-    /// The hello names the cluster, so it goes only to the node that was meant.
+    /// Verifies the peer's certificate and then sends the hello. The hello identifies the cluster, so only the intended
+    /// node may receive it.
     func secured(_ established: TLSEstablished, generation securing: UInt64) {
         guard securing == generation, case .greeting(let channel, _) = phase else { return }
         tls = .answered
@@ -233,9 +236,9 @@ final class PeerLink {
         channel.writeAndFlush(hello.frame(allocator: channel.allocator), promise: nil)
     }
 
-    /// The peer's answer to the handshake.
+    /// Handles the peer's response to the hello.
     ///
-    /// - Throws: when the answer is none.
+    /// - Throws: if the frame is not a valid handshake response.
     func answered(_ control: ControlFrame, generation answering: UInt64) throws(WireError) {
         guard answering == generation, case .greeting(let channel, let timeout) = phase else {
             throw .notAHandshake
@@ -289,23 +292,24 @@ final class PeerLink {
         if core.admission.isDismissed(by: refusal, proof: proof) {
             core.report(.dismissed(refusal))
         } else if refusal.reason.isFinal {
-            problem = "refused (\(refusal.reason)) by a node that does not prove to be of this cluster"
+            problem = "refused (\(refusal.reason)) by a node that did not prove that it belongs to this cluster"
         } else if let proof, refusal.from == peer, proof.claim.identity == 0,
             core.admission.refusal(of: peer, incarnation: proof.incarnation) == .otherDirectory
         {
             statistics.incarnation = proof.incarnation
             rejection = .otherDirectory
-            problem = "the node there has another data directory: it was wiped, or is of another cluster"
+            problem =
+                "the node at this address has a different data directory: it was wiped, or belongs to another cluster"
         }
     }
 
     private func reject(_ reason: HandshakeRefusal.Reason, _ channel: any Channel) {
         rejection = reason
-        problem = "this node turns it away: \(reason)"
+        problem = "this node rejected the peer: \(reason)"
         channel.close(promise: nil)
     }
 
-    /// The committed configuration changed: ends the connection to a directory that it does not name.
+    /// Closes the connection if the newly committed configuration records a different data directory for the peer.
     func reconsider() {
         guard case .ready(let channel) = phase, let incarnation = statistics.incarnation,
             let reason = core.admission.refusal(of: peer, incarnation: incarnation), reason == .otherDirectory
@@ -313,16 +317,18 @@ final class PeerLink {
         reject(reason, channel)
     }
 
-    /// What went wrong on the wire; the channel is about to close.
+    /// Records the error that is about to close the channel.
     func failed(_ error: any Error, generation failing: UInt64) {
         guard failing == generation, problem == nil else { return }
         tls.failed(error)
-        problem = tls == .declined ? "it hung up on TLS; was it started with --certs?" : "\(error)"
+        problem =
+            tls == .declined
+            ? "the peer closed the connection during the TLS handshake; was it started with --certs?" : "\(error)"
     }
 
     private func closed(generation closing: UInt64) {
         guard closing == generation else { return }
-        // Writes of the closed channel that fail from now on are old news.
+        // Ignore later completions of writes on the closed channel.
         generation += 1
         switch phase {
         case .idle, .waiting, .stopped: return
@@ -335,7 +341,8 @@ final class PeerLink {
             statistics.isConnected = false
             dropUnwritten()
             core.logger.warning("lost the connection to peer", metadata: metadata)
-            // A connection that did not last is no reason to hurry: two nodes with one id would fight at full speed.
+            // Reset the backoff only if the connection lasted. Otherwise two nodes with the same id would displace each
+            // other in a tight loop.
             let lasting = TimeAmount.milliseconds(Int64(core.options.backoffMilliseconds.upperBound))
             if let readySince, NIODeadline.now() - readySince >= lasting { failuresInARow = 0 }
             waitAndDial()
@@ -347,12 +354,16 @@ final class PeerLink {
     private func connectionFailed() {
         statistics.failedDials += 1
         statistics.dialProblem = problem
-        // The first failure of a row is news, and so is the first refusal; the others are not.
+        // Warn only about the first of consecutive failures and about each new refusal.
         let isNewRefusal = refusal != nil && refusal != loggedRefusal
         loggedRefusal = refusal
         let level: Logger.Level = failuresInARow == 0 || isNewRefusal ? .warning : .debug
         core.logger.log(level: level, "cannot connect to peer; trying again", metadata: metadata)
-        if let told, statistics.address != told { statistics.address = told } else { statistics.address = known }
+        if let advertised, statistics.address != advertised {
+            statistics.address = advertised
+        } else {
+            statistics.address = known
+        }
         waitAndDial()
         core.asked(peer)
         if let refusal { core.report(.refused(peer, refusal)) }
@@ -362,7 +373,7 @@ final class PeerLink {
     private func waitAndDial() {
         let range = core.options.backoffMilliseconds
         var pause = range.upperBound
-        // A refusal does not go away by itself, so it waits the longest.
+        // A refusal is unlikely to be temporary, so it gets the maximum backoff.
         if refusal == nil, rejection == nil, failuresInARow < 32, range.lowerBound <= range.upperBound >> failuresInARow
         {
             pause = range.lowerBound << failuresInARow

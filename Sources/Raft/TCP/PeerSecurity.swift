@@ -1,12 +1,12 @@
 import Raft
 import TLS
 
-/// Mutual TLS between nodes. A peer is known by the node number in its certificate and not by its address, so a node can
-/// move or stand behind a proxy, and cannot speak as another.
+/// Mutual TLS between nodes. A peer is identified by the node id in its certificate, not by its address, so a node can
+/// move or run behind a proxy but cannot impersonate another.
 public struct PeerSecurity: Sendable {
     public var context: TLSContext
     public var clusterName: String
-    /// While a cluster changes over, peers without TLS are accepted, and dialled without it.
+    /// Whether plaintext connections are accepted and dialed, which is needed while a cluster migrates to TLS.
     public var allowsPlain: Bool
 
     public init(context: TLSContext, clusterName: String, allowsPlain: Bool = false) {
@@ -15,19 +15,19 @@ public struct PeerSecurity: Sendable {
         self.allowsPlain = allowsPlain
     }
 
-    /// Why the other end is not `node`; nil when it is.
+    /// Returns the reason why the certificate does not identify `node`, or nil if it does.
     func refusal(of tls: TLSEstablished, as node: NodeID) -> String? {
-        guard let certificate = tls.vouched else { return "it showed no certificate" }
+        guard let certificate = tls.vouched else { return "it presented no certificate" }
         return certificate.mismatch(node: node.rawValue, cluster: clusterName).map { "its certificate \($0)" }
     }
 }
 
-/// How far TLS has come on a connection that this node dialled.
+/// The state of the TLS handshake on an outbound connection.
 enum DialledTLS {
     case unused
     case offered
-    /// The peer hung up on the offer without a word of TLS, as a node without certificates does. A peer whose certificate
-    /// is bad, or that refuses ours, has not declined, and is never dialled without TLS for it.
+    /// The peer closed the connection without any TLS response, as a node without certificates does. A certificate
+    /// error on either side does not count as declined, and never causes a plaintext fallback.
     case declined
     case answered
 

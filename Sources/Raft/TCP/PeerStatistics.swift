@@ -1,34 +1,34 @@
 import Raft
 
-/// What happened between this node and one peer since the transport started, for metrics and for people.
+/// Connection state and traffic counters for one peer since the transport started.
 public struct PeerStatistics: Hashable, Sendable {
     public var node: NodeID
     public var address: PeerAddress
-    /// This node's connection to the peer is up and welcomed.
+    /// Whether the outbound connection has completed its handshake.
     public var isConnected = false
-    /// The peer's connection to this node is up and welcomed.
+    /// Whether the inbound connection has completed its handshake.
     public var isInboundConnected = false
-    /// One of these connections is up without TLS.
+    /// Whether either connection is established without TLS.
     public var isPlain = false
     /// Why the latest dial failed; nil once one has succeeded.
     public var dialProblem: String?
-    /// Version of the protocol on this node's connection; nil before the first one.
+    /// The protocol version of the outbound connection, or nil before the first one.
     public var protocolVersion: UInt16?
-    /// Names the peer's data directory, as it said itself; nil before the first connection.
+    /// The incarnation that the peer reported, or nil before the first connection.
     public var incarnation: UInt64?
     public var messagesSent: UInt64 = 0
     /// Bytes of sent messages with their frame headers.
     public var bytesSent: UInt64 = 0
-    /// Bytes that wait in this process to be taken by the kernel.
+    /// Bytes buffered in this process and not yet written to the kernel.
     public var bytesQueued: Int = 0
     /// Messages dropped because the peer was not connected, its queue was full, or they were too large.
     public var messagesDropped: UInt64 = 0
     public var messagesReceived: UInt64 = 0
     /// Bytes received from the peer with their frame headers.
     public var bytesReceived: UInt64 = 0
-    /// Welcomed connections after the first one.
+    /// The number of successful connections after the first.
     public var reconnects: UInt64 = 0
-    /// Dials that ended without a welcome.
+    /// The number of dials that did not complete the handshake.
     public var failedDials: UInt64 = 0
 
     public init(node: NodeID, address: PeerAddress) {
@@ -37,7 +37,7 @@ public struct PeerStatistics: Hashable, Sendable {
     }
 }
 
-/// Something changed about the connections with a peer.
+/// A change in the connections to or from a peer.
 public enum ConnectionEvent: Hashable, Sendable {
     /// This node may send to the peer.
     case connected(NodeID)
@@ -46,12 +46,13 @@ public enum ConnectionEvent: Hashable, Sendable {
     /// The peer may send to this node.
     case inboundConnected(NodeID)
     case inboundDisconnected(NodeID)
-    /// A dial was answered by a refusal.
+    /// The peer refused this node's handshake.
     case refused(NodeID, HandshakeRefusal)
-    /// This node's own cluster has refused it for good, so it should stop.
+    /// This node's own cluster has refused it permanently, so it should stop.
     case dismissed(HandshakeRefusal)
-    /// This node turned the peer away, whoever had dialled.
+    /// This node rejected the peer on an inbound or outbound connection.
     case rejected(NodeID, HandshakeRefusal.Reason)
-    /// A peer knows a run of this node that its directory does not. Nothing is sent or heard any more.
+    /// A peer knows a run of this node that is missing from its history. The transport no longer sends or delivers
+    /// messages.
     case outdated(OutdatedDirectory)
 }

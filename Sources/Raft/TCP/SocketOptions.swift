@@ -2,17 +2,17 @@ import Glibc
 import NIOCore
 import NIOPosix
 
-/// What every socket of the transport is set to, in one place.
+/// The socket options of all transport connections.
 ///
-/// TCP_NODELAY: a lone small message must not wait for an acknowledgement (RFC 896). Keepalive: a peer that vanished
-/// without a word is noticed while nothing is sent (RFC 1122 §4.2.3.6). TCP_USER_TIMEOUT: and while something is
-/// (RFC 5482).
+/// TCP_NODELAY keeps a small message from waiting for an acknowledgement (RFC 896). Keepalive detects a vanished peer
+/// while the connection is idle (RFC 1122 §4.2.3.6), and TCP_USER_TIMEOUT detects it while data is unacknowledged (RFC
+/// 5482).
 enum SocketOptions {
     private static let keepaliveIdleSeconds: ChannelOptions.Types.SocketOption.Value = 5
     private static let keepaliveIntervalSeconds: ChannelOptions.Types.SocketOption.Value = 2
     private static let keepaliveProbes: ChannelOptions.Types.SocketOption.Value = 3
     private static let backlogConnections: Int32 = 128
-    /// A read takes up to this much; one delivery to the core carries at most a few reads.
+    /// The size range of one socket read. One delivery to the core contains at most a few reads.
     private static let readBytes = (minimum: 4 << 10, initial: 64 << 10, maximum: 256 << 10)
 
     private typealias Option = ChannelOptions.Types.SocketOption
@@ -37,7 +37,7 @@ enum SocketOptions {
     }
 
     static func listening(_ bootstrap: ServerBootstrap, options: TCPOptions) -> ServerBootstrap {
-        // Reuse: the port of a node that was just killed must be free for its successor at once.
+        // SO_REUSEADDR lets a restarted node bind the port of its killed predecessor immediately.
         var bootstrap =
             bootstrap
             .serverChannelOption(.backlog, value: backlogConnections)

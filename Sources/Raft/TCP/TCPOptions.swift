@@ -1,36 +1,37 @@
 import Raft
 
-/// Limits and time spans of the TCP transport, all with their unit in the name.
-///
-/// The options must never be changed while a transport runs.
+/// The limits and timeouts of the TCP transport. They cannot be changed while it is running.
 public struct TCPOptions: Hashable, Sendable {
     /// Largest frame body accepted or sent. Must exceed the node's append and snapshot chunk limits.
     public var frameBytesMax: Int = Frame.defaultBodyBytesMax
-    /// Bytes that may wait for one peer, in this process, before further messages to it are dropped and counted.
+    /// The maximum bytes buffered for one peer. Further messages to it are dropped and counted.
     public var writeBufferBytesMax: Int = 32 << 20
     /// How long one dial may take.
     public var connectTimeoutMilliseconds: Int = 1_000
     /// How long either side waits for the other's part of the handshake.
     public var handshakeTimeoutMilliseconds: Int = 2_000
-    /// First pause after a failed connection; doubles up to `backoffMilliseconds.upperBound`, each halved at random.
+    /// The range of the redial backoff. It starts at the lower bound and doubles up to the upper bound, and jitter
+    /// shortens each delay by up to half.
     public var backoffMilliseconds: ClosedRange<Int> = 50...1_000
-    /// Sent bytes that stay unacknowledged for this long end the connection (Linux `TCP_USER_TIMEOUT`, RFC 5482).
+    /// The connection is closed if sent data stays unacknowledged for this long (Linux `TCP_USER_TIMEOUT`, RFC 5482).
     public var unacknowledgedTimeoutMilliseconds: Int = 10_000
-    /// Accepted connections that have not shown who they are; more are closed at once.
+    /// The maximum number of inbound connections that have not completed the handshake. Further ones are closed
+    /// immediately.
     public var unidentifiedConnectionsMax: Int = 64
 
-    /// How long a node that left the peers is still talked to: it must hear that it was removed, and acknowledge it.
+    /// How long connections to a removed peer stay open, so that it can learn of its removal and acknowledge it.
     public var leavingMilliseconds: Int = 10_000
-    /// Addresses kept of nodes that dialled this one before its configuration named them.
+    /// The maximum number of addresses stored for nodes that connected before appearing in this node's configuration.
     public var learnedPeersMax: Int = 64
-    /// Versions of the protocol this node speaks; only tests of mixed versions give others than the build's.
+    /// The protocol versions that this node supports. Only mixed-version tests change it.
     public var protocolVersions: ClosedRange<UInt16> = Hello.protocolVersions
-    /// Where to dial instead of a peer's address. The fault harness gives every pair of nodes a port of its own by it.
+    /// Addresses to dial in place of peers' addresses. The fault harness uses it to give each pair of nodes its own
+    /// port.
     public var detours: [PeerAddress: PeerAddress] = [:]
 
     public init() {}
 
-    /// The first option that makes no sense, in words; nil when all do.
+    /// A description of the first invalid option, or nil if all are valid.
     var complaint: String? {
         if frameBytesMax < Frame.smallestUsefulBodyBytesMax || frameBytesMax > Frame.largestBodyBytesMax {
             return "frameBytesMax is \(frameBytesMax); it must be between \(Frame.smallestUsefulBodyBytesMax) and "

@@ -3,16 +3,15 @@ import NIOCore
 import Raft
 import Synchronization
 
-/// Messages between nodes over TCP: one connection per peer and direction, all on the event loop of the core.
+/// Sends Raft messages over TCP, with one connection per peer and direction, all on the core's event loop.
 ///
-/// This node dials every peer to send to it and accepts a connection from every peer to hear from it. A message is sent
-/// at most once: what cannot be sent now is dropped and counted, because Raft repeats itself with fresher content.
+/// A node sends on connections that it dials and receives on connections that it accepts. Delivery is at most once: a
+/// message that cannot be sent immediately is dropped and counted, because Raft retries with newer content.
 ///
-/// This code owns the door between threads. Everything behind it (`TransportCore`) lives on one event loop, which the
-/// compiler checks through the loop-bound box. The transport must never block, grow without bound, or deliver a message
-/// that does not come from the peer it claims to come from.
+/// This class is the thread-safe front end of `TransportCore`, which a loop-bound box confines to one event loop. The
+/// transport never blocks or buffers without limit, and delivers a message only if its sender matches the connection.
 public final class TCPTransport: Transport {
-    /// Messages sent from other threads, on their way to the loop.
+    /// Messages sent from other threads that are waiting to be passed to the event loop.
     private struct Crossing {
         var messages: [RaftMessage] = []
         var bytes = 0
@@ -26,18 +25,18 @@ public final class TCPTransport: Transport {
     private let core: NIOLoopBoundBox<TransportCore>
     private let crossing = Mutex(Crossing())
 
+    /// Creates a transport. Call `start` to listen and connect.
+    ///
     /// - Parameters:
     ///   - nodeID: this node.
     ///   - clusterID: 16 bytes, equal on all nodes of the cluster; connections of other clusters are refused.
-    ///   - incarnation: names this node's data directory; zero when there is none to name.
-    ///   - advertised: where other nodes reach this one, for those that do not know it yet; port 0 stands for the one
-    ///     that is listened on. nil: they are not told.
-    ///   - committed: the newest committed configuration known at start; decides who is refused.
-    ///   - joinedIdentity: what the cluster told a node that joined it; zero for a founder.
-    ///   - peers: where the other nodes listen; an entry for this node itself is ignored.
-    ///   - runs: by which older copies of data directories are known; nil: they are not.
-    ///   - security: nil speaks no TLS.
-    ///   - eventLoop: the core's loop; all channels live on it and messages are delivered on it.
+    ///   - incarnation: identifies this node's data directory. Zero if it has none.
+    ///   - advertised: the address announced to nodes that do not know this one yet, or nil to announce none. Port 0
+    ///     means the listening port.
+    ///   - committed: the newest committed configuration at startup, which determines the peers to reject.
+    ///   - joinedIdentity: the cluster identity received when joining, or zero for an initial member.
+    ///   - runs: the run histories used to detect older copies of data directories, or nil to disable the check.
+    ///   - security: the TLS settings, or nil for plaintext.
     public init(
         nodeID: NodeID, clusterID: [UInt8], incarnation: UInt64 = 0, advertised: PeerAddress? = nil,
         committed: Configuration = .none, joinedIdentity: UInt64 = 0, peers: [NodeID: PeerAddress],
@@ -62,8 +61,7 @@ public final class TCPTransport: Transport {
     /// - Parameters:
     ///   - host: name or address of this machine to listen on.
     ///   - port: 0 lets the system choose.
-    ///   - observe: called on the event loop when a connection comes or goes.
-    ///   - receive: called on the event loop, once per read, with messages whose sender and receiver were checked.
+    ///   - observe: called on the event loop when a connection opens or closes.
     /// - Returns: the port that is listened on.
     /// - Throws: `TransportError`.
     public func start(
@@ -78,8 +76,8 @@ public final class TCPTransport: Transport {
 
     /// Sends to `message.to`, or drops the message when that peer is not connected or its queue is full.
     ///
-    /// On the event loop the message is encoded at once, without a hop; from other threads messages cross in batches.
-    /// Everything sent within one turn of the loop leaves in one write.
+    /// On the event loop, the message is encoded immediately. Messages from other threads are passed to the loop in
+    /// batches. All messages sent to a peer in one turn of the loop share one write.
     public func send(_ message: RaftMessage) {
         if eventLoop.inEventLoop {
             core.value.send(message)
@@ -112,7 +110,8 @@ public final class TCPTransport: Transport {
         for (node, count) in taken.dropped { core.countDropped(count, to: node) }
     }
 
-    /// Writes what was sent so far. Only on the event loop; optional, because the end of the turn does it too.
+    /// Writes the buffered messages. Call it only on the event loop. It is optional, because each turn ends with a
+    /// flush.
     public func flush() { core.value.flush() }
 
     /// Replaces the set of peers: new ones are dialled, links to unchanged addresses stay, and those left out are
@@ -121,15 +120,15 @@ public final class TCPTransport: Transport {
         eventLoop.execute { [core] in core.value.updatePeers(peers) }
     }
 
-    /// Replaces the set of peers by the members of the configuration in force.
+    /// Replaces the set of peers with the members of the active configuration.
     ///
-    /// - Parameter seeds: addresses from elsewhere (the command line of a node that joins). They stand in for members
-    ///   without a usable address and for nodes that `configuration` does not know yet.
+    /// - Parameter seeds: additional addresses, such as those on a joining node's command line. They are used for
+    ///   members without a usable address and for nodes that are not in `configuration` yet.
     public func updatePeers(following configuration: Configuration, seeds: [NodeID: PeerAddress] = [:]) {
         eventLoop.execute { [core] in core.value.updatePeers(following: configuration, seeds: seeds) }
     }
 
-    /// From now on connections are judged by this committed configuration; those it forbids are ended.
+    /// Checks connections against this committed configuration from now on, and closes those that it does not allow.
     public func updateAdmission(committed configuration: Configuration) {
         eventLoop.execute { [core] in core.value.updateAdmission(configuration) }
     }
@@ -139,7 +138,7 @@ public final class TCPTransport: Transport {
         get async throws { try await eventLoop.submit { [core] in core.value.statistics() }.get() }
     }
 
-    /// Members that answer at the address which they tell themselves, whether or not the cluster knows them there.
+    /// The members that are reachable at their advertised address, whether or not it is the configured one.
     public var reached: [NodeID: PeerAddress] {
         get async throws { try await eventLoop.submit { [core] in core.value.reached }.get() }
     }
@@ -149,7 +148,7 @@ public final class TCPTransport: Transport {
         do {
             try await eventLoop.flatSubmit { [core] in core.value.stop() }.get()
         } catch {
-            // Only a loop that is already shut down cannot run this, and with it every channel is closed.
+            // This fails only if the event loop has shut down, which has already closed every channel.
         }
     }
 }

@@ -1,11 +1,10 @@
 import NIOCore
 import Raft
 
-/// Whom this node is connected with: the peers it was told, those that told it of themselves, and those on their way out.
+/// Maintains the links to configured peers, to nodes that announced themselves, and to nodes that are leaving.
 ///
-/// This code owns the decision which links exist. It must never cut off a node in the moment it leaves the peers. It
-/// has to hear that it was removed, and a leader that still hands over to it, or counts it in a joint quorum, has to
-/// hear it.
+/// A removed node is not disconnected immediately. It must learn of its removal, and the leader may still need its
+/// responses for a leadership transfer or a joint quorum.
 extension TransportCore {
     func updatePeers(_ next: [NodeID: PeerAddress]) {
         peers = next
@@ -20,7 +19,8 @@ extension TransportCore {
             do throws(PeerAddressError) {
                 next[member.id] = try PeerAddress(parsing: member.address)
             } catch {
-                logger.error("cannot reach a member", metadata: ["peer": "\(member.id)", "reason": "\(error)"])
+                logger.error(
+                    "a member has an invalid address", metadata: ["peer": "\(member.id)", "reason": "\(error)"])
             }
         }
         updatePeers(next)
@@ -36,7 +36,7 @@ extension TransportCore {
         reconsider()
     }
 
-    /// Notes where a node says that it is.
+    /// Records the address that a node advertises in its hello.
     func learn(_ hello: Hello) {
         let node = hello.from
         if !hello.address.isEmpty {
@@ -49,13 +49,14 @@ extension TransportCore {
                     learned[node] = address
                 }
             } catch {
-                logger.warning("cannot answer a node", metadata: ["peer": "\(node)", "reason": "\(error)"])
+                logger.warning(
+                    "a node advertised an invalid address", metadata: ["peer": "\(node)", "reason": "\(error)"])
             }
         }
         reconsider()
     }
 
-    /// Peers that answer at the address which they tell themselves.
+    /// The peers that are reachable at their advertised address.
     var reached: [NodeID: PeerAddress] {
         var found: [NodeID: PeerAddress] = [:]
         for (node, link) in links where link.statistics.isConnected && link.statistics.address == told[node] {
@@ -64,9 +65,10 @@ extension TransportCore {
         return found
     }
 
-    /// Makes the links those that should be: dials who has none, redials who moved, begins to end what is left over.
+    /// Reconciles the links with the peer list: dials new peers, redials moved ones, and schedules the closing of
+    /// obsolete links.
     func reconsider() {
-        // Before the socket listens nobody is dialled; `start` takes the newest peers.
+        // Do not dial before the socket is listening. `start` calls this again with the latest peers.
         guard isListening else { return }
         for node in peers.keys { learned[node] = nil }
         told = told.filter { peers[$0.key] != nil }
@@ -94,7 +96,7 @@ extension TransportCore {
 
     private func address(of node: NodeID) -> PeerAddress? { peers[node] ?? learned[node] }
 
-    /// A node that is none of the peers belongs here only while it keeps a connection, and was not removed.
+    /// Returns true for a configured peer, or for a node that has an inbound connection and has not been removed.
     private func belongs(_ node: NodeID) -> Bool {
         if peers[node] != nil { return true }
         return inbound[node] != nil && !admission.configuration.wasRemoved(node)

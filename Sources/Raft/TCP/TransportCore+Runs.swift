@@ -1,24 +1,23 @@
-// Tells apart the runs of nodes, so that a data directory that was put back from an older copy takes no part.
+// Checks run histories during the handshake, so that a node restored from an older copy cannot participate.
 //
-// Whoever is dialled says which runs of the dialler it knows of. The dialler looks them up in its own history and, when one
-// is not there, falls silent for good: it has forgotten votes and acknowledgements that others count on. A node sends only
-// on connections that it dialled, so no message reaches a peer before. Its first word is what it knows of the others, so
-// that who joins a cluster knows as much as the leader that takes it in.
+// The accepting node lists the runs of the dialer that it knows. If one is missing from the dialer's history, the
+// dialer stops communicating permanently, because it has lost votes and acknowledgements that others rely on. A node
+// sends only on connections that it dialed, so no message precedes this check. The dialer's first frame lists the runs
+// it knows of other nodes, so a joining node learns as much as the leader that adds it.
 //
-// This code owns that judgement, and the pause at the start in which all peers are asked before any is talked to. It
-// must never talk again once this directory was found to be outdated.
+// At startup, a node waits for this check with all reachable peers before it exchanges any messages.
 
 import Logging
 import NIOCore
 import Raft
 
-/// What a transport needs to know of runs.
+/// The run histories that the transport uses to detect older copies of data directories.
 public struct PeerRuns: Sendable {
-    /// These are the runs of this node's own directory, the run under way included.
+    /// The runs of this node's directory, including the current one.
     public var own: RunHistory
-    /// What this node remembers of others.
+    /// The known runs of other nodes.
     public var met: PeerMarks
-    /// Makes a later state of `met` durable, soon and in order. Called on the event loop; must not block it.
+    /// Persists an updated `peerMarks` asynchronously and in order. It is called on the event loop and must not block.
     public var keep: @Sendable (PeerMarks) -> Void
     public init(own: RunHistory, met: PeerMarks, keep: @escaping @Sendable (PeerMarks) -> Void) {
         self.own = own
@@ -27,25 +26,26 @@ public struct PeerRuns: Sendable {
     }
 }
 
-/// Whether this node takes part, and whom it still asks before it does.
+/// Whether this node may exchange messages, and the peers whose startup check is still pending.
 struct Participation {
     enum Phase { case asking, open, outdated }
     var phase: Phase
-    /// Dialled for the first time, and without an answer or a failure yet.
+    /// The peers whose first dial has neither succeeded nor failed yet.
     var unasked: Set<NodeID> = []
     var timeout: Scheduled<Void>?
 }
 
 extension TransportCore {
-    /// How long a peer that neither answers nor fails can delay the start.
+    /// The longest time that an unresponsive peer can delay startup.
     private static let askingMillisecondsMax: Int64 = 1_000
 
-    /// What the welcome tells a node that dialled.
+    /// Returns the dialer's known runs, to be sent in the welcome.
     func knownRuns(of hello: Hello) -> [RunMark] {
         runs?.met.runs(of: hello.from, incarnation: hello.incarnation) ?? []
     }
 
-    /// Whether this directory is what became of the one that ran in `known`. If not, this node is silent from now on.
+    /// Returns true if this directory's history contains all runs in `known`. Otherwise the node stops communicating
+    /// permanently.
     func isCurrent(_ known: [RunMark], toldBy peer: NodeID) -> Bool {
         guard participation.phase != .outdated else { return false }
         guard let runs, let known = known.first(where: { !runs.own.descends(from: $0) }) else { return true }
@@ -55,7 +55,7 @@ extension TransportCore {
         return false
     }
 
-    /// The dialler that said `hello` has `found` itself in what this node remembers, so its run is the one to be remembered.
+    /// Records the dialer's current run, after it has confirmed that its history contains `found`.
     func met(_ hello: Hello, finding found: [RunMark]) {
         let peer = KnownRun(node: hello.from, incarnation: hello.incarnation, run: hello.run)
         guard var runs, runs.met.met(peer, finding: found) else { return }
@@ -63,14 +63,15 @@ extension TransportCore {
         runs.keep(runs.met)
     }
 
-    /// A peer says what it demands of others.
+    /// Merges the runs that a peer knows of other nodes.
     func told(_ known: [KnownRun]) {
         guard var runs else { return }
         let news = runs.met.told(known.filter { $0.node != nodeID })
         guard !news.isEmpty else { return }
         self.runs = runs
         runs.keep(runs.met)
-        // Who is connected already was not asked for these: it dials again, and is. Nobody else has its present mark.
+        // Connected peers have not been checked against the new runs, so disconnect them to force a new handshake. A
+        // peer's own current run needs no check, because no copy can have its mark.
         for news in news {
             guard let peer = inbound[news.node], peer.incarnation == news.incarnation, peer.run != news.run else {
                 continue
@@ -79,10 +80,10 @@ extension TransportCore {
         }
     }
 
-    // MARK: Asking first
+    // MARK: Startup check
 
-    /// Two nodes, one of them an older copy, could elect each other while a third, which would know the copy, is only a
-    /// moment slower to be connected. So all that can be reached are asked before anybody is talked to.
+    /// Holds back all messages until every reachable peer has checked this node's history. Otherwise an older copy and
+    /// one other node could elect a leader just before a third node, which would detect the copy, connects.
     func beginAsking() {
         guard participation.phase == .asking else { return }
         participation.unasked = Set(links.keys)
@@ -91,7 +92,7 @@ extension TransportCore {
         if participation.unasked.isEmpty { endAsking() }
     }
 
-    /// The first dial of `peer` had an answer, or failed.
+    /// Records that the first dial of `peer` has succeeded or failed.
     func asked(_ peer: NodeID) {
         guard participation.phase == .asking, participation.timeout != nil else { return }
         participation.unasked.remove(peer)

@@ -4,18 +4,18 @@ import NIOPosix
 import Raft
 import TLS
 
-/// The transport behind its door: the listening socket, the links to all peers and the connections from them.
+/// The state of `TCPTransport`: the listening socket and the outbound and inbound connections.
 ///
-/// This code knows who is connected. It is not Sendable: it lives on one event loop. It must never let a connection
-/// deliver messages before its handshake is done.
+/// It is confined to one event loop and is not Sendable. A connection never delivers messages before its handshake is
+/// complete.
 final class TransportCore {
     private enum Phase {
         case idle, running, stopped
     }
-    /// What accepted connections of strangers can make this node write at warning level.
+    /// The minimum interval between warnings about bad inbound connections.
     private static let complaintIntervalSeconds: Int64 = 1
 
-    /// A welcomed connection of a peer.
+    /// An inbound connection that has completed the handshake.
     struct Inbound {
         var channel: any Channel
         var incarnation: UInt64
@@ -30,28 +30,28 @@ final class TransportCore {
     private var advertised: PeerAddress?
     private var phase = Phase.idle
     var admission: PeerAdmission
-    /// Who belongs to this node's cluster, as it was told.
+    /// The configured members of this node's cluster and their addresses.
     var peers: [NodeID: PeerAddress]
-    /// Where nodes are that dialled this one and are none of `peers` (yet): a leader whose admission this node has not
-    /// heard of must be answered. Bounded by `learnedPeersMax`.
+    /// The addresses of nodes that connected but are not in `peers`. They are needed to respond to a leader that this
+    /// node's configuration does not include yet. Bounded by `learnedPeersMax`.
     var learned: [NodeID: PeerAddress] = [:]
-    /// Where `peers` say themselves that they are: another place than the cluster knows, when their machine was given a new
+    /// The addresses that `peers` advertise. One differs from the configured address if the peer's machine has a new
     /// address.
     var told: [NodeID: PeerAddress] = [:]
-    /// Left out of the peers, still connected for a while.
+    /// Disconnect timers for nodes that are no longer peers.
     var leaving: [NodeID: Scheduled<Void>] = [:]
     var links: [NodeID: PeerLink] = [:]
     private var server: (any Channel)?
-    /// Accepted and welcomed: the newest per peer.
+    /// The newest inbound connection of each peer that has completed the handshake.
     var inbound: [NodeID: Inbound] = [:]
-    /// Accepted, not yet welcomed.
+    /// Inbound connections that have not completed the handshake.
     private var unidentified: [ObjectIdentifier: any Channel] = [:]
     private var receive: ([Message]) -> Void = { _ in }
     private var observe: (ConnectionEvent) -> Void = { _ in }
     /// Links with unwritten messages.
     private var unflushed: [PeerLink] = []
     private var lastComplaint: NIODeadline?
-    /// nil: runs are not told apart.
+    /// nil disables the detection of older copies.
     var runs: PeerRuns?
     var participation: Participation
 
@@ -115,7 +115,7 @@ final class TransportCore {
     private func listeningEnded() {
         server = nil
         guard phase == .running else { return }
-        logger.critical("the listening socket for peers is closed; no peer can connect to this node any more")
+        logger.critical("the listening socket for peers has closed; peers can no longer connect to this node")
     }
 
     private func startProblem() -> TransportError? {
@@ -157,18 +157,19 @@ final class TransportCore {
     // MARK: Sending
 
     func send(_ message: Message) {
-        // Whatever is dropped here, Raft repeats with fresher content.
+        // Dropping is safe, because Raft retries with newer content.
         guard participation.phase == .open else { return }
         guard let link = links[message.to] else {
-            // Quietly after `stop`; before, somebody addresses a node that was left out of the peers.
+            // A missing link is expected after `stop`. Before that, the message is for a node that is no longer a peer.
             if phase == .running {
-                logger.debug("dropped a message to a node that is no peer", metadata: ["to": "\(message.to)"])
+                logger.debug("dropped a message to a node that is not a peer", metadata: ["to": "\(message.to)"])
             }
             return
         }
         guard link.enqueue(message) else { return }
         if unflushed.isEmpty {
-            // Runs after everything that is already due in this turn of the loop, so one write carries all of it.
+            // This runs after all work already queued in this turn of the loop, so that one write carries all its
+            // messages.
             eventLoop.assumeIsolated().execute { self.flush() }
         }
         unflushed.append(link)
@@ -207,7 +208,7 @@ final class TransportCore {
         return channel.eventLoop.makeSucceededVoidFuture()
     }
 
-    /// Decides about a connection that said hello; a nil answer means that it is taken.
+    /// Checks a hello and registers the connection. Returns the reason for rejecting it, or nil if it is accepted.
     func admit(_ hello: Hello, on channel: any Channel, isEncrypted: Bool) -> HandshakeRefusal.Reason? {
         let node = hello.from
         if let reason = admission.refusal(of: hello) {
@@ -219,7 +220,7 @@ final class TransportCore {
             Inbound(channel: channel, incarnation: hello.incarnation, run: hello.run, isEncrypted: isEncrypted),
             forKey: node)
         channel.closeFuture.assumeIsolated().whenComplete { _ in self.inboundClosed(channel, from: node) }
-        // The peer knows best which of its connections it uses: the newest.
+        // A peer uses only its newest connection.
         older?.channel.close(promise: nil)
         learn(hello)
         links[node]?.statistics.isInboundConnected = true
@@ -245,7 +246,7 @@ final class TransportCore {
         if !messages.isEmpty, participation.phase == .open { receive(messages) }
     }
 
-    /// Logs what is wrong with an accepted connection; a flood of bad connections is no flood of warnings.
+    /// Logs a problem with an inbound connection. Warnings are rate limited, and the excess is logged at debug level.
     func complain(_ text: Logger.Message, of channel: any Channel, reason: String?) {
         let now = NIODeadline.now()
         let interval = TimeAmount.seconds(TransportCore.complaintIntervalSeconds)

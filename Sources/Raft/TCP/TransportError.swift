@@ -1,15 +1,15 @@
 import Glibc
 import NIOCore
 
-/// Why the transport could not start, in words that say what to do.
+/// The reason why the transport could not start. The messages include advice for the operator.
 public enum TransportError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The 16-byte cluster id has another length.
+    /// The cluster id is not 16 bytes long.
     case clusterIDLength(bytes: Int)
-    /// An option makes no sense.
+    /// An option is invalid.
     case invalidOption(String)
     /// `start` was called before.
     case alreadyStarted
-    /// `stop` was called before or meanwhile.
+    /// `stop` was called before or during `start`.
     case stopped
     case addressInUse(PeerAddress)
     case addressNotAvailable(PeerAddress)
@@ -20,22 +20,26 @@ public enum TransportError: Error, Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .clusterIDLength(let bytes): "the cluster id has \(bytes) bytes; it must have 16"
         case .invalidOption(let problem): "transport option \(problem)"
-        case .alreadyStarted: "the transport was started before"
+        case .alreadyStarted: "the transport has already been started"
         case .stopped: "the transport is stopped"
         case .addressInUse(let address):
-            "cannot listen for peers on \(address): the address is in use, perhaps by another node that still runs; "
-                + "stop that process or choose another port"
+            """
+            cannot listen for peers on \(address): the address is in use, perhaps by another running node; stop that \
+            process or choose another port
+            """
         case .addressNotAvailable(let address):
-            "cannot listen for peers on \(address): this machine has no such address. If it was given a new one, start "
-                + "with --advertise HOST:PORT: the other nodes find out by themselves. Behind an address translation, "
-                + "say where to listen with --raft-host"
+            """
+            cannot listen for peers on \(address): this machine has no such address. If its address has changed, start \
+            with --advertise HOST:PORT, and the other nodes will learn it automatically. Behind NAT, set the listen \
+            address with --raft-host
+            """
         case .notPermitted(let address):
             "cannot listen for peers on \(address): not permitted; choose a port above 1023"
         case .cannotListen(let address, let reason): "cannot listen for peers on \(address): \(reason)"
         }
     }
 
-    /// Whether the host may be at fault: this machine does not have it, or cannot resolve it.
+    /// Whether the host name may be the cause, because it is not an address of this machine or cannot be resolved.
     public var isOfHost: Bool {
         switch self {
         case .addressNotAvailable, .cannotListen: true

@@ -1,10 +1,11 @@
-/// What each side of a handshake shows of its cluster besides the name, from protocol version 5 on.
+/// The evidence of cluster membership that each side sends in the handshake, from protocol version 5 on.
 ///
-/// Both numbers are random, so a node of another cluster does not have them by accident. They are no secrets.
+/// Both values are random, so a node of another cluster with the same name will not match by accident. They are not
+/// secret.
 public struct ClusterClaim: Hashable, Sendable {
-    /// The committed identity of the speaker's cluster, or zero while it knows none.
+    /// The committed identity of the sender's cluster, or zero if it is not known yet.
     public var identity: UInt64
-    /// The data directory that the speaker's cluster has recorded for the listener's id, or zero.
+    /// The incarnation that the sender's cluster has recorded for the receiver's id, or zero.
     public var knownIncarnation: UInt64
 
     public static let none = ClusterClaim(identity: 0, knownIncarnation: 0)
@@ -26,9 +27,9 @@ public struct ClusterClaim: Hashable, Sendable {
     }
 }
 
-/// Says who refuses a connection, so that the dialler can tell its own cluster's word from a stranger's.
+/// Identifies the node that refuses a connection, so that the dialer can check whether it belongs to the same cluster.
 public struct RefusalProof: Hashable, Sendable {
-    /// Names the data directory of the node that refuses.
+    /// The incarnation of the refusing node.
     public var incarnation: UInt64
     public var claim: ClusterClaim
 

@@ -1,33 +1,33 @@
 import CChecksum
 
-/// The envelope of everything that travels between nodes: `length u32 · CRC32C u32 · body`, little-endian.
+/// The framing of all data sent between nodes: `length u32 · CRC32C u32 · body`, little-endian.
 ///
-/// This code owns the header and the checksum (CRC32C, RFC 3720 B.4). It must never look inside the body.
+/// The checksum is CRC32C (RFC 3720 B.4). The body is opaque at this layer.
 public enum Frame {
     /// Length and checksum.
     public static let headerBytes = 8
-    /// Largest body unless told otherwise; far above one append and one snapshot chunk.
+    /// The default maximum body size, far larger than an append message or snapshot chunk.
     public static let defaultBodyBytesMax = 16 << 20
-    /// Below this not even the fixed fields of every message and the handshake fit.
+    /// The lowest allowed body limit. It fits the handshake and the fixed fields of every message.
     public static let smallestUsefulBodyBytesMax = 1 << 10
-    /// What a limit may at most be set to.
+    /// The highest allowed body limit.
     public static let largestBodyBytesMax = 256 << 20
 
     public static func checksum(_ body: UnsafeRawBufferPointer) -> UInt32 {
         mneme_crc32c(0, body.baseAddress, body.count)
     }
 
-    /// Fills in the header of a frame whose body already stands behind it.
+    /// Writes the header of a frame whose body is already in place.
     ///
     /// - Parameter frame: header and body, at least `headerBytes` long.
     public static func seal(_ frame: UnsafeMutableRawBufferPointer) {
-        precondition(frame.count >= headerBytes, "a frame has room for its header")
+        precondition(frame.count >= headerBytes, "the frame is too small for its header")
         let body = UnsafeRawBufferPointer(rebasing: frame[headerBytes...])
         frame.storeBytes(of: UInt32(body.count).littleEndian, toByteOffset: 0, as: UInt32.self)
         frame.storeBytes(of: checksum(body).littleEndian, toByteOffset: 4, as: UInt32.self)
     }
 
-    /// A frame around `body`.
+    /// Returns a frame that contains `body`.
     ///
     /// - Throws: `.emptyFrame` or `.frameTooLarge`.
     public static func encode(_ body: [UInt8], bodyBytesMax: Int = defaultBodyBytesMax) throws(WireError) -> [UInt8] {
@@ -42,7 +42,7 @@ public enum Frame {
         }
     }
 
-    /// Body length from a header, checked against the limit before anybody allocates that much.
+    /// Returns the body length from a header, after checking it against the limit so that it is safe to allocate.
     static func bodyBytes(header: UnsafeRawBufferPointer, bodyBytesMax: Int) throws(WireError) -> Int {
         let length = Int(UInt32(littleEndian: header.loadUnaligned(as: UInt32.self)))
         guard length > 0 else { throw .emptyFrame }

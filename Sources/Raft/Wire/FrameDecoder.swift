@@ -1,10 +1,10 @@
-/// Cuts a byte stream into frames, however the network chopped it up.
+/// Splits a byte stream into frames, regardless of how the reads are fragmented.
 ///
-/// This code owns the bytes of at most one unfinished frame. Complete frames are handed out from the caller's memory
-/// without a copy. The decoder must never allocate because a header says so (memory grows only with bytes that
-/// arrived), or continue after an error: a stream that lied once has no trustworthy frame boundaries left.
+/// Complete frames are delivered from the caller's memory without copying, and at most one partial frame is buffered.
+/// Memory grows only with the bytes received, never with the length in a header. Decoding stops after an error, because
+/// the frame boundaries can no longer be trusted.
 public struct FrameDecoder {
-    /// Kept between frames only up to this size, so that one large frame does not hold memory for ever.
+    /// The largest buffer retained between frames, so that one large frame does not hold memory indefinitely.
     private static let keptCapacityBytes = 1 << 18
 
     private let bodyBytesMax: Int
@@ -14,15 +14,14 @@ public struct FrameDecoder {
     /// - Parameter bodyBytesMax: largest body accepted, in bytes.
     public init(bodyBytesMax: Int = Frame.defaultBodyBytesMax) { self.bodyBytesMax = bodyBytesMax }
 
-    /// Bytes held of a frame that is not complete yet.
+    /// The number of buffered bytes of an incomplete frame.
     public var unfinishedBytes: Int { unfinished.count }
 
     /// Takes the next bytes of the stream and hands each complete, verified body to `deliver`.
     ///
     /// - Parameters:
-    ///   - input: any piece of the stream, also an empty one.
-    ///   - deliver: called with each body in order; the memory is valid only during the call.
-    /// - Throws: the first thing wrong with the stream or thrown by `deliver`; every later call throws it again.
+    ///   - input: the next bytes of the stream. It may be empty.
+    /// - Throws: the first error in the stream or from `deliver`. Every later call throws the same error.
     public mutating func feed(
         _ input: UnsafeRawBufferPointer, deliver: (UnsafeRawBufferPointer) throws(WireError) -> Void
     ) throws(WireError) {

@@ -1,42 +1,44 @@
-// The first frame in each direction of a connection: who dials whom, in which cluster, in which protocol versions.
+// The handshake frames (hello, welcome, refusal, present), which identify both nodes, their cluster and their protocol
+// versions. `PeerAdmission` decides whether to accept a connection.
 //
-// This code owns the control frames (hello, welcome, refusal, present). `PeerAdmission` decides whether a connection
-// is taken. The layout of `Hello` up to and including the versions never changes, so that any two builds can at least
-// tell each other that they differ; later versions add fields only at its end. The handshake must never authenticate
-// (that is TLS's task), or tell a stranger the cluster's id.
+// The layout of `Hello` through the version fields never changes, so any two builds can detect a version mismatch.
+// Later versions add fields only at the end. The handshake does not authenticate peers (TLS does), and must not reveal
+// the cluster id to an unknown client.
 
-/// What the dialler says first.
+/// The first frame on a connection, sent by the node that dials.
 public struct Hello: Hashable, Sendable {
-    /// Fixed first bytes: they tell this protocol from anything else that may connect to the port.
+    /// The magic bytes that distinguish this protocol from other traffic to the port.
     public static let magic: [UInt8] = Array("MnemRaft".utf8)
-    /// The newest version this build speaks; grows when messages change so that older nodes cannot read them.
+    /// The newest protocol version that this build supports. It increases when older nodes could not read the new
+    /// messages.
     public static let protocolVersion: UInt16 = 6
-    /// This build still speaks the version of the first release. Two nodes use the newest that both speak.
+    /// The oldest supported version, which is that of the first release. Two nodes use the newest version that both
+    /// support.
     public static let protocolVersionMin: UInt16 = 3
-    /// What this build speaks.
+    /// The protocol versions that this build supports.
     public static let protocolVersions: ClosedRange<UInt16> = protocolVersionMin...protocolVersion
-    /// The first version whose hello has the fields after the version as they are now.
+    /// The first version in which the hello fields after the version have their current layout.
     static let layoutVersion: UInt16 = 2
-    /// The first version in which runs are told apart.
+    /// The first version that exchanges run histories.
     public static let runsVersion: UInt16 = 4
-    /// The first version in which clusters of the same name are told apart.
+    /// The first version that distinguishes clusters with the same name.
     public static let claimsVersion: UInt16 = 5
     public static let clusterIDBytes = 16
 
-    /// What the dialler speaks.
+    /// The protocol versions that the dialer supports.
     public var versions: ClosedRange<UInt16>
-    /// `clusterIDBytes` bytes made from the name of the cluster, which other clusters may have too.
+    /// `clusterIDBytes` bytes derived from the cluster's name, which need not be unique.
     public var clusterID: [UInt8]
     public var from: NodeID
     public var to: NodeID
-    /// Names the dialler's data directory; zero when it has none.
+    /// Identifies the dialer's data directory. Zero if it has none.
     public var incarnation: UInt64
-    /// `host:port` where the dialler is reached, so that a node that does not know it yet can answer; empty: not told.
-    /// At most `Member.addressBytesMax` bytes.
+    /// The dialer's advertised `host:port`, so that a node that does not know it yet can respond. It may be empty, and
+    /// has at most `Member.addressBytesMax` bytes.
     public var address: String
-    /// The dialler's run; from version 4 on.
+    /// The dialer's current run. Sent from version 4 on.
     public var run: RunMark
-    /// It travels from version 5 on.
+    /// The dialer's evidence of cluster membership. Sent from version 5 on.
     public var claim: ClusterClaim
 
     public init(
@@ -45,7 +47,7 @@ public struct Hello: Hashable, Sendable {
         claim: ClusterClaim = .none
     ) {
         precondition(clusterID.count == Hello.clusterIDBytes, "a cluster id has 16 bytes")
-        precondition(address.utf8.count <= Member.addressBytesMax, "the address of a node has a limit")
+        precondition(address.utf8.count <= Member.addressBytesMax, "the node's address is too long")
         self.clusterID = clusterID
         self.from = from
         self.to = to
@@ -56,31 +58,31 @@ public struct Hello: Hashable, Sendable {
         self.claim = claim
     }
 
-    /// The newest version that the dialler and a node speaking `ours` have in common.
+    /// Returns the newest version that is in both `versions` and `ours`, or nil if there is none.
     public func commonVersion(_ ours: ClosedRange<UInt16>) -> UInt16? {
         let newest = min(versions.upperBound, ours.upperBound)
         return newest >= max(versions.lowerBound, ours.lowerBound) ? newest : nil
     }
 }
 
-/// The dialled node takes the connection.
+/// The response to a `Hello` that accepts the connection.
 public struct Welcome: Hashable, Sendable {
     public var from: NodeID
-    /// Names its data directory; zero when it has none.
+    /// Identifies the sender's data directory. Zero if it has none.
     public var incarnation: UInt64
     /// The version that both sides use from now on.
     public var protocolVersion: UInt16
-    /// Runs of the dialler's directory that the welcoming node knows of, at most `PeerMarks.runsOfDirectoryMax`; from
-    /// version 4 on. A dialler that does not find them all in its own history is an older copy, and sends nothing.
+    /// The dialer's runs that the sender knows, at most `PeerMarks.runsOfDirectoryMax`. Sent from version 4 on. A
+    /// dialer whose history lacks one of them is an older copy and must send nothing.
     public var knownRuns: [RunMark]
-    /// It travels from version 5 on.
+    /// The sender's evidence of cluster membership. Sent from version 5 on.
     public var claim: ClusterClaim
 
     public init(
         from: NodeID, incarnation: UInt64 = 0, protocolVersion: UInt16 = Hello.protocolVersion,
         knownRuns: [RunMark] = [], claim: ClusterClaim = .none
     ) {
-        precondition(knownRuns.count <= PeerMarks.runsOfDirectoryMax, "more runs of one directory than anybody keeps")
+        precondition(knownRuns.count <= PeerMarks.runsOfDirectoryMax, "too many known runs for one directory")
         self.from = from
         self.incarnation = incarnation
         self.protocolVersion = protocolVersion
@@ -89,29 +91,30 @@ public struct Welcome: Hashable, Sendable {
     }
 }
 
-/// Why a connection was not taken.
+/// The response to a `Hello` that rejects the connection.
 public struct HandshakeRefusal: Hashable, Sendable, CustomStringConvertible {
+    /// The cause of a refusal. Raw values are part of the wire format.
     public enum Reason: UInt8, Sendable, CaseIterable {
         case otherCluster = 1
-        /// The dialler wanted a node that this one is not.
+        /// The dialer asked for a different node id.
         case otherNode = 2
         case otherVersion = 3
-        /// The dialler has an id that no node can have, or an unknown one and no proof that it belongs here.
+        /// The dialer's id is invalid, or is unknown and comes without proof of membership.
         case unknownNode = 4
-        /// The dialler claims the id of the node it dialled.
+        /// The dialer has the same id as the node it dialed.
         case ownID = 5
-        /// The id is a member's, but that member speaks from another data directory (catalogue bug 9).
+        /// The id belongs to a member that is recorded with a different data directory (catalogue bug 9).
         case otherDirectory = 6
         /// The id was removed from the cluster.
         case removed = 7
 
-        /// Whether no later connection of the same process can fare better, if the refusal is believed.
+        /// Whether the refusal is permanent for this process, provided that it comes from the same cluster.
         public var isFinal: Bool { self == .otherDirectory || self == .removed }
     }
     public var reason: Reason
     /// The node that refuses.
     public var from: NodeID
-    /// The newest version it speaks.
+    /// The newest protocol version that the refusing node supports.
     public var protocolVersion: UInt16
 
     public init(reason: Reason, from: NodeID, protocolVersion: UInt16 = Hello.protocolVersion) {
@@ -125,18 +128,24 @@ public struct HandshakeRefusal: Hashable, Sendable, CustomStringConvertible {
         case .otherCluster: "it is node \(from) of another cluster"
         case .otherNode: "the node at that address is \(from)"
         case .otherVersion:
-            "\(from) speaks protocol versions up to \(protocolVersion), this node \(Hello.protocolVersionMin) to "
-                + "\(Hello.protocolVersion)"
+            """
+            \(from) supports protocol versions up to \(protocolVersion), but this node supports \
+            \(Hello.protocolVersionMin) to \(Hello.protocolVersion)
+            """
         case .unknownNode: "\(from) does not know a node with this id"
         case .ownID: "\(from) has the same node id as this node"
         case .otherDirectory:
-            "\(from) knows this node id with another data directory: what that directory held is what the cluster "
-                + "counts on. Start with that directory. If it is lost, empty this one and join as a new node: "
-                + "mneme serve --join URL --replaces ID, without --node-id and --peer. If this node is to "
-                + "found a new cluster, one of its --peer addresses leads to another cluster"
+            """
+            \(from) knows this node id with another data directory, and the cluster relies on that directory's data. \
+            Start with that directory. If it is lost, empty this one and join as a new node: mneme serve --join URL \
+            --replaces ID, without --node-id and --peer. If you meant to bootstrap a new cluster, one of the --peer \
+            addresses belongs to another cluster
+            """
         case .removed:
-            "\(from) says that this node was removed from the cluster. Ids are never used twice: to take part again, "
-                + "join as a new node with a new id and an empty directory"
+            """
+            \(from) reports that this node was removed from the cluster. Ids are never reused: to rejoin, join as a \
+            new node with a new id and an empty directory
+            """
         }
     }
 }
@@ -144,13 +153,13 @@ public struct HandshakeRefusal: Hashable, Sendable, CustomStringConvertible {
 /// A frame that manages the connection and never reaches the core.
 public enum ControlFrame: Hashable, Sendable {
     case hello(Hello)
-    /// The connection is taken; messages may follow.
+    /// The connection is accepted, and messages may follow.
     case welcome(Welcome)
-    /// The proof is there when both sides speak version 5.
+    /// The connection is rejected. The proof is included if both sides support version 5.
     case refusal(HandshakeRefusal, proof: RefusalProof? = nil)
-    /// From version 4 on, this is the dialler's answer to the welcome: it found itself in what the other side
-    /// remembers, which it may have nothing else to tell for months, and this is what it demands of others. At most
-    /// `PeerMarks.runsMax` runs.
+    /// From version 4 on, the dialer's response to the welcome. It confirms that the dialer's history contains the
+    /// known runs, and is a separate frame because the dialer may have no message to send for months. It also lists the
+    /// runs that the dialer knows of other nodes, at most `PeerMarks.runsMax`.
     case present([KnownRun])
 }
 
@@ -185,7 +194,7 @@ extension ControlFrame {
         return size
     }
 
-    /// The body of the frame.
+    /// Encodes the frame's body.
     public func encode() -> [UInt8] {
         let size = encodedBytes
         return [UInt8](unsafeUninitializedCapacity: size) { buffer, initialized in
@@ -223,15 +232,17 @@ extension ControlFrame {
         }
     }
 
-    /// - Throws: `.notAHandshake` for anything that is no control frame, `.protocolVersion` for a hello of a version
-    ///   whose fields are unknown, otherwise what is wrong with the field.
+    /// Decodes a frame's body.
+    ///
+    /// - Throws: `.notAHandshake` if it is not a control frame, `.protocolVersion` for a hello with an unknown layout,
+    ///   or an error that names the invalid field.
     public static func decode(_ body: UnsafeRawBufferPointer) throws(WireError) -> ControlFrame {
         var reader = WireReader(body)
         let frame: ControlFrame
         switch try reader.uint8("control.type") {
         case helloType:
             let hello = try Hello(decoding: &reader)
-            // A later version may say more at the end.
+            // A later version may have additional fields at the end.
             if hello.versions.upperBound > Hello.protocolVersion { return .hello(hello) }
             frame = .hello(hello)
         case welcomeType:

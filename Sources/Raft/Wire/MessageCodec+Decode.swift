@@ -1,9 +1,9 @@
-/// Reading messages from bytes that may be anything. Every count is checked against the bytes that are left before
-/// memory for it is reserved, so a message never costs more memory than a small multiple of its own size.
+/// Decodes messages from untrusted bytes. Every count is checked against the remaining bytes before memory is reserved,
+/// so a message never uses more than a small multiple of its encoded size.
 extension MessageCodec {
     /// Decodes one message, which must fill `bytes` exactly.
     ///
-    /// - Throws: what is wrong, naming the field.
+    /// - Throws: a `WireError` that names the invalid field.
     public static func decode(_ bytes: UnsafeRawBufferPointer) throws(WireError) -> Message {
         var reader = WireReader(bytes)
         let code = try reader.uint8("type")
@@ -59,7 +59,7 @@ extension MessageCodec {
         }
     }
 
-    /// A byte of flags; the bits beyond `known` have no meaning yet, and nobody sends them.
+    /// Reads a flags byte and rejects any bit outside `known`.
     private static func flags(
         _ reader: inout WireReader, _ field: StaticString, known: UInt8
     ) throws(WireError) -> UInt8 {

@@ -1,7 +1,7 @@
-/// Writing messages. Every field goes straight to its place; payloads are copied once, as a block.
+/// Encodes messages directly into the output buffer. Each payload is copied once.
 extension MessageCodec {
-    /// Encodes a message into memory of exactly `encodedBytes(message, layout:)` bytes. What an older layout does not have
-    /// is left out; it reads back as not told.
+    /// Encodes a message into a buffer of exactly `encodedBytes(message, layout:)` bytes. Fields that an older layout
+    /// lacks are omitted and decode as their defaults.
     static func encode(_ message: Message, layout: UInt8, into target: UnsafeMutableRawBufferPointer) {
         var writer = WireWriter(target)
         writer.uint8(type(of: message.body).rawValue)

@@ -1,15 +1,15 @@
-/// The binary form of `Message`, the body of every frame after the handshake. Exact bytes: `docs/wire-format.md`.
+/// The binary encoding of `Message`, which is the body of every frame after the handshake. See `docs/wire-format.md`.
 ///
-/// This code owns type numbers, sizes and field order. Fields are little-endian and of fixed width, so that the size is
-/// known before the first byte is written and payloads are copied once. The codec must never check what the core checks
-/// (contiguity, terms), accept two encodings of one value, or crash on any input.
+/// Fields are little-endian and fixed-width, so the size is known before encoding and payloads are copied once. The
+/// codec leaves semantic checks (contiguity, terms) to the core. It accepts only one encoding of each value and must
+/// not crash on any input.
 public enum MessageCodec {
     /// The newest layout of the messages below.
     public static let version: UInt8 = 5
-    /// The oldest that is still read and, to a peer that knows no newer one, written.
+    /// The oldest layout that is still decoded, and encoded for peers that support no newer one.
     public static let versionMin: UInt8 = 3
 
-    /// The layout that two nodes use which agreed on a protocol version. Version 5 changed only the handshake.
+    /// Returns the message layout for a negotiated protocol version. Version 5 changed only the handshake.
     public static func layout(protocolVersion: UInt16) -> UInt8 {
         switch protocolVersion {
         case ...3: versionMin
@@ -54,7 +54,7 @@ public enum MessageCodec {
         headerBytes + bodyBytes(message.body, layout: layout)
     }
 
-    /// Size of the whole frame, after checking that the message can be sent at all.
+    /// Returns the size of the whole frame, after checking the message against the size limits.
     ///
     /// - Throws: `.frameTooLarge` or `.fieldTooLong`.
     public static func frameBytes(
@@ -77,7 +77,7 @@ public enum MessageCodec {
         Frame.seal(frame)
     }
 
-    /// A message as one frame.
+    /// Encodes a message as a complete frame.
     ///
     /// - Throws: `.frameTooLarge` or `.fieldTooLong`.
     public static func frame(
@@ -90,7 +90,7 @@ public enum MessageCodec {
         }
     }
 
-    /// A message without frame.
+    /// Encodes a message without a frame header.
     ///
     /// - Throws: `.frameTooLarge` (at `Frame.largestBodyBytesMax`) or `.fieldTooLong`.
     public static func encode(_ message: Message, layout: UInt8 = version) throws(WireError) -> [UInt8] {

@@ -1,11 +1,11 @@
-/// Whom a node talks to, decided when a connection begins: the pure half of the handshake.
+/// Decides whether to accept a peer during the handshake. It does no I/O.
 ///
-/// A name proves nothing, because many clusters have the default one. A peer proves that it belongs here by the
-/// cluster's identity. While one side does not know that yet, it is proof that one of the two has recorded the other's
-/// data directory.
+/// The cluster name proves nothing, because many clusters use the default. A peer proves membership with the cluster's
+/// identity. If one side does not know the identity yet, it is enough that either side has recorded the other's
+/// incarnation.
 ///
-/// A final refusal must never rest on a configuration that is not committed. One that is only in force may be cut away
-/// again, and a node that was told "removed" stops for good.
+/// A permanent refusal must be based on a committed configuration. An uncommitted one may be truncated, and a node that
+/// is told it was removed stops for good.
 public struct PeerAdmission: Hashable, Sendable {
     private enum Kinship { case proven, unproven, foreign }
 
@@ -13,14 +13,14 @@ public struct PeerAdmission: Hashable, Sendable {
     public var nodeID: NodeID
     /// 16 bytes.
     public var clusterID: [UInt8]
-    /// Names this node's data directory.
+    /// Identifies this node's data directory.
     public var incarnation: UInt64
     /// The newest committed configuration that this node knows; `.none` when it knows none yet.
     public var configuration: Configuration
-    /// The configuration in force. Committed or not, the directories in it were heard by a leader of this cluster, and
-    /// an election may need them before anything more can be committed.
+    /// The active configuration. Even if it is uncommitted, its incarnations were seen by a leader of this cluster, and
+    /// an election may need those nodes before anything more can be committed.
     public var newest = Configuration.none
-    /// The identity that the cluster told this node when it took it in, or zero.
+    /// The cluster identity that this node received when it joined, or zero.
     public var joinedIdentity: UInt64
 
     public init(
@@ -35,20 +35,21 @@ public struct PeerAdmission: Hashable, Sendable {
     }
 
     private var identity: UInt64 { configuration.identity != 0 ? configuration.identity : joinedIdentity }
-    /// Whether this directory knows that some cluster has taken it in.
+    /// Whether this directory is known to belong to a cluster.
     private var isSettled: Bool { identity != 0 || knownIncarnation(of: nodeID) != 0 }
 
-    /// What this node shows to `peer`.
+    /// Returns the evidence of cluster membership to send to `peer`.
     public func claim(to peer: NodeID) -> ClusterClaim {
         ClusterClaim(identity: identity, knownIncarnation: knownIncarnation(of: peer))
     }
 
+    /// Returns the evidence to attach to a refusal sent to `peer`.
     public func proof(to peer: NodeID) -> RefusalProof {
         RefusalProof(incarnation: incarnation, claim: claim(to: peer))
     }
 
-    /// Whether this node has to stop. A directory that no cluster has taken in could check no proof, so it takes
-    /// anybody's word: that is how a wiped founder learns that it is one.
+    /// Returns true if the refusal requires this node to stop. A directory that belongs to no cluster cannot check a
+    /// proof, so it trusts any refusal. That is how an initial member learns that its directory was wiped.
     public func isDismissed(by refusal: HandshakeRefusal, proof: RefusalProof?) -> Bool {
         guard refusal.reason.isFinal else { return false }
         guard isSettled else { return true }
@@ -56,14 +57,15 @@ public struct PeerAdmission: Hashable, Sendable {
         return kinship(of: refusal.from, incarnation: proof.incarnation, claim: proof.claim) == .proven
     }
 
-    /// A founder that has proved nothing may be a neighbour's, sent here by a mistyped address. It is answered only
-    /// where this node was told to find it, so founding takes nodes that name each other.
+    /// Returns whether to use the address that a peer advertises. An initial member without proof may belong to another
+    /// cluster and have a mistyped peer address. It is contacted only at its configured address, so bootstrap succeeds
+    /// only if the nodes list each other.
     public func believesAddress(in hello: Hello) -> Bool {
         !configuration.isVoter(hello.from)
             || kinship(of: hello.from, incarnation: hello.incarnation, claim: hello.claim) == .proven
     }
 
-    /// Why a node that dialled this one is refused; nil when it is not.
+    /// Returns the reason to refuse an inbound connection, or nil to accept it.
     public func refusal(of hello: Hello) -> HandshakeRefusal.Reason? {
         if hello.clusterID != clusterID { return .otherCluster }
         if identity != 0, hello.claim.identity != 0, hello.claim.identity != identity { return .otherCluster }
@@ -72,7 +74,8 @@ public struct PeerAdmission: Hashable, Sendable {
         return refusal(of: hello.from, hello.incarnation, hello.claim, version: hello.versions.upperBound)
     }
 
-    /// Why a node that this one dialled is turned away; nil when it is not. Both directions are judged alike.
+    /// Returns the reason to reject the peer of an outbound connection, or nil to accept it. Both directions use the
+    /// same rules.
     public func refusal(of welcome: Welcome) -> HandshakeRefusal.Reason? {
         refusal(of: welcome.from, welcome.incarnation, welcome.claim, version: welcome.protocolVersion)
     }
@@ -86,12 +89,13 @@ public struct PeerAdmission: Hashable, Sendable {
         case .proven: return byMembership
         case .unproven: break
         }
-        // A cluster with an identity has no member of an earlier build, and such a build believes any final refusal.
+        // A cluster with an identity has no members on older builds. Such a build trusts any permanent refusal, so it
+        // gets `otherVersion` instead.
         guard version >= Hello.claimsVersion else { return identity == 0 ? byMembership : .otherVersion }
         // A cluster with an identity has recorded the directories of all its voters.
         if claim.identity != 0, configuration.isVoter(nodeID) { return .otherCluster }
         if let byMembership { return byMembership }
-        // A leader that joined while this node was away would know this directory from its log.
+        // A leader that joined while this node was disconnected would have this node's incarnation in its log.
         return isSettled && !configuration.isMember(peer) && !newest.isMember(peer) ? .unknownNode : nil
     }
 
@@ -107,10 +111,10 @@ public struct PeerAdmission: Hashable, Sendable {
         return committed != 0 ? committed : newest.member(node)?.incarnation ?? 0
     }
 
-    /// Why `peer` of this cluster, speaking from the data directory `incarnation`, is refused; nil when it is not.
+    /// Returns the reason to refuse `peer`, a node of this cluster with the given incarnation, or nil to accept it.
     ///
-    /// Ids are never used twice: one that was used and is no member's belongs to a node that was removed, and a free
-    /// one to a node whose admission this node has not heard of yet. The latter must be let in: it may lead.
+    /// Ids are never reused, so a used id that is not a member's belongs to a removed node. An unused id belongs to a
+    /// node whose addition this node has not seen yet. It must be accepted, because it may be the leader.
     public func refusal(of peer: NodeID, incarnation: UInt64) -> HandshakeRefusal.Reason? {
         if peer.rawValue == 0 { return .unknownNode }
         if configuration.wasRemoved(peer) { return .removed }

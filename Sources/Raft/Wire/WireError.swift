@@ -1,6 +1,6 @@
-/// Everything that can be wrong with bytes from another node, as values that name the field and the limit.
+/// An error in the bytes received from another node. It names the field and the limit.
 ///
-/// An error must never carry bytes of the message itself (they may be private, and of any length).
+/// It must never include the message's bytes, which may be confidential and arbitrarily long.
 public enum WireError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The bytes end inside `field`.
     case truncated(field: String, neededBytes: Int, availableBytes: Int)

@@ -1,6 +1,7 @@
-/// Reads little-endian fields from bytes that nobody has checked yet.
+/// Reads little-endian fields from untrusted bytes. Each method takes the field's name for use in errors.
 ///
-/// Every read is checked against what is left before it happens and before anything is allocated. The reader must never
+/// Every read is bounds-checked before anything is allocated, so no input can cause a crash. The reader must not
+/// outlive the buffer.
 /// trust a length, keep the pointer beyond the call it was made for, or crash whatever the bytes are.
 public struct WireReader {
     private let bytes: UnsafeRawBufferPointer
@@ -40,14 +41,14 @@ public struct WireReader {
         try integer(field, as: UInt64.self)
     }
 
-    /// One byte, 0 or 1; anything else is an error, so that one value has one encoding.
+    /// Reads a byte that must be 0 or 1, so that each value has only one encoding.
     public mutating func boolean(_ field: StaticString) throws(WireError) -> Bool {
         let value = try uint8(field)
         guard value <= 1 else { throw .invalidValue(field: "\(field)", value: UInt64(value)) }
         return value == 1
     }
 
-    /// Exactly `count` bytes.
+    /// Reads exactly `count` bytes.
     public mutating func bytes(_ field: StaticString, count: Int) throws(WireError) -> [UInt8] {
         guard count >= 0, remainingBytes >= count else {
             throw .truncated(field: "\(field)", neededBytes: count, availableBytes: remainingBytes)
@@ -58,7 +59,8 @@ public struct WireReader {
         return [UInt8](bytes[start..<start + count])
     }
 
-    /// A 32-bit element count, refused when the bytes left cannot hold that many of at least `elementBytesMin` each.
+    /// Reads a 32-bit element count. Throws if the remaining bytes cannot hold that many elements of `elementBytesMin`
+    /// bytes.
     public mutating func count(_ field: StaticString, elementBytesMin: Int) throws(WireError) -> Int {
         let count = Int(try uint32(field))
         let limit = remainingBytes / elementBytesMin
@@ -66,7 +68,7 @@ public struct WireReader {
         return count
     }
 
-    /// Everything must have been read.
+    /// Throws if any bytes are left unread.
     public func finish() throws(WireError) {
         guard remainingBytes == 0 else { throw .trailingBytes(count: remainingBytes) }
     }

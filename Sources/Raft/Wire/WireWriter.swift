@@ -1,7 +1,6 @@
-/// Writes little-endian fields into memory whose exact size was computed before.
+/// Writes little-endian fields into a buffer whose exact size was computed in advance.
 ///
-/// The writer must never grow, or write past the memory it was given: a size that was computed wrongly stops the
-/// process instead of corrupting it.
+/// The buffer never grows. If the size was computed incorrectly, the process stops instead of corrupting memory.
 public struct WireWriter {
     private let target: UnsafeMutableRawBufferPointer
     public private(set) var offset = 0
@@ -33,6 +32,6 @@ public struct WireWriter {
         offset += value.count
     }
 
-    /// The memory must be exactly full.
+    /// Checks that the buffer has been filled exactly.
     public func finish() { precondition(offset == target.count, "encoded size was computed too large") }
 }
