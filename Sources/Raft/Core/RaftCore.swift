@@ -194,7 +194,7 @@ public struct RaftCore: Sendable {
         if transfer != nil { advanceTransfer() }
         confirmReads()
         confirmLease()
-        for place in peers.indices { replicate(toPeerAt: place) }
+        for peerIndex in peers.indices { replicate(toPeerAt: peerIndex) }
     }
 
     private mutating func reportChanges() {

@@ -26,8 +26,8 @@ public struct DiskError: Error, Hashable, Sendable, CustomStringConvertible {
         self.message = message
     }
     public var description: String {
-        let place = offsetBytes.map { " at byte \($0)" } ?? ""
-        return "cannot \(operation.rawValue) \(path)\(place): \(message)"
+        let location = offsetBytes.map { " at byte \($0)" } ?? ""
+        return "cannot \(operation.rawValue) \(path)\(location): \(message)"
     }
 }
 
