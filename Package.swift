@@ -286,6 +286,7 @@ let tests: [Target] = [
     .testTarget(
         name: "ModelHubTests",
         dependencies: ["ClusterTools", "Embedding", "ModelHub", "Posix", "StateMachine", "TestSupport", "TextFormats"]),
+    .testTarget(name: "OperationsTests", dependencies: ["Operations", "StateMachine"]),
     .testTarget(name: "PersonalNodeTests", dependencies: ["Client", "HTTPServer", "PersonalNode", "TestSupport"]),
     .testTarget(name: "RaftCoreTests", dependencies: ["InvariantCheckers", "RaftCore"], exclude: ["Dialogues"]),
     .testTarget(

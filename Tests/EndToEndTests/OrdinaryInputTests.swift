@@ -182,7 +182,7 @@ import Testing
             let old = try desk.write(
                 "old.json", Array(Self.export([("c3", "chat", "Sunday", "2020-01-01T00:00:00Z")]).utf8))
             let older = try await desk.mneme(["import", old])
-            #expect(older.text.contains("memory c1 is here and newer"), "\(older.text)")
+            #expect(older.text.contains("memory c1 already exists and is newer"), "\(older.text)")
             let forced = try await desk.mneme(["import", old, "--on-conflict", "replace"])
             #expect(forced.text.contains("created 0, replaced 1, "), "\(forced.text)")
             #expect(try await desk.mneme(["import", old, "--on-conflict", "ask"]).exit == .code(2))

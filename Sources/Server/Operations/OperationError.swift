@@ -24,8 +24,8 @@ public struct OperationError: Error, Sendable, CustomStringConvertible {
         case cluster(ClusterRefusal)
 
         static func denied(by reason: String, action: String = "") -> Reason {
-            .denied(
-                "\(action)denied by \(reason.hasPrefix(Permit.objectionPrefix) ? "" : "governance: ")\(reason)")
+            let prefix = reason.hasPrefix(Permit.objectionPrefix) ? "" : "governance: "
+            return .denied("\(action)denied by \(prefix)\(OutcomeText.shown(reason))")
         }
     }
 
@@ -86,12 +86,13 @@ extension MemoryOperations {
         case .memoryMissing: .notFound("memory not found: \(Validation.shortened(detail))")
         case .pendingMissing: .notFound("pending action not found or already decided")
         case .alreadyDecided: .conflict("already decided: status=\(detail)")
-        case .wrongApprover, .voterUnknown: .denied("approve rejected: \(refusal) (\(detail))")
+        case .wrongApprover: .denied("approve rejected: only '\(detail)' may approve")
+        case .voterUnknown: .denied("approve rejected: voter '\(detail)' is not a registered agent")
         case .ownRequest:
             .denied("approve rejected: '\(detail)' requested this action, so another agent must approve it")
         case .notAdmitted: .notAdmitted
-        case .keyConflict: .conflict(detail)
-        case .badSignature: .unprocessable("invalid signature: \(detail)")
+        case .keyConflict: .conflict(OutcomeText.shown(detail))
+        case .badSignature: .unprocessable("invalid signature: \(OutcomeText.shown(detail))")
         case .notExecuted: .failed("approved but execution failed")
         case .notAnEntity: .conflict("title is taken by a non-entity memory (\(detail))")
         case .ownParent: .invalid("namespace cannot be its own parent")

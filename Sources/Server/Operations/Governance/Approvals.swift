@@ -84,11 +84,10 @@ extension MemoryOperations {
         switch refusal {
         case .pendingMissing: .denied("approve rejected: pending action not found: \(Validation.shortened(detail))")
         case .alreadyDecided: .denied("approve rejected: already decided: status=\(detail)")
-        case .wrongApprover: .denied("approve rejected: only '\(detail)' may approve")
-        case .voterUnknown: .denied("approve rejected: voter '\(detail)' is not a registered agent")
         case .notExecuted:
             .failed("approved but execution failed: \(detail); nothing changed and the action is still pending")
-        case .ownRequest, .notAdmitted, .keyConflict, .badSignature: reason(refusal, detail: detail)
+        case .wrongApprover, .voterUnknown, .ownRequest, .notAdmitted, .keyConflict, .badSignature:
+            reason(refusal, detail: detail)
         case .memoryMissing:
             .notFound(
                 "memory not found: \(detail); nothing was executed, and the action is pending until it is rejected")

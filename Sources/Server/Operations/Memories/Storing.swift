@@ -103,7 +103,7 @@ extension MemoryOperations {
     private func bulkReason(_ outcome: Outcome) -> String {
         if case .idTaken(let id) = outcome { return "id \(id) already belongs to another memory" }
         if case .refused(.badSignature, let reason) = outcome { return "invalid signature: \(reason)" }
-        if case .denied(let reason) = outcome { return "store denied by \(reason)" }
+        if case .denied(let reason) = outcome { return "store denied by \(OutcomeText.shown(reason))" }
         options.logger.error("unexpected outcome in a batch", metadata: ["outcome": "\(outcome)"])
         return "internal server error"
     }

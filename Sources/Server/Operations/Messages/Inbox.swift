@@ -55,7 +55,7 @@ extension MemoryOperations {
         // Submit a batch of one, because batches are never queued for approval and a message must not be.
         let committed = try await submit(.storeBatch([command]), caller, needs: .notify, at: now)
         if case .storedBatch(let outcomes) = committed.outcome, case .denied(let reason)? = outcomes.first {
-            throw OperationError(.denied("notify denied by \(reason)"), at: committed.stamp)
+            throw OperationError(.denied("notify denied by \(OutcomeText.shown(reason))"), at: committed.stamp)
         }
         guard case .storedBatch(let outcomes) = committed.outcome, case .stored(let id, _, _)? = outcomes.first else {
             throw refusal(committed)

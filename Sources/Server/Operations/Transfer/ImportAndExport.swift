@@ -181,14 +181,18 @@ extension MemoryOperations {
         }
         let committed = try await submit(command, caller, at: now)
         switch committed.outcome {
-        case .merged(let report):
+        case .merged(var report):
+            report.notes = report.notes.map(OutcomeText.shown)
+            report.errors = report.errors.map(OutcomeText.shown)
             return committed.with(
                 ImportResult(
                     imported: report.created + report.replaced + report.unchanged, links: report.links,
                     errors: batch.errors + report.errors, merged: report.merged, details: report))
         case .imported(let count, let links, let failed, let merged):
             return committed.with(
-                ImportResult(imported: count, links: links, errors: batch.errors + failed, merged: merged))
+                ImportResult(
+                    imported: count, links: links, errors: batch.errors + failed.map(OutcomeText.shown), merged: merged)
+            )
         default: throw refusal(committed)
         }
     }
