@@ -1,10 +1,11 @@
 import Foundation
 import StateMachine
 
-/// How many rows a second the state machine applies, without consensus, network and log.
+/// Measures how many rows per second the state machine applies, excluding consensus, the network and the log.
 ///
 /// The figures are meaningful only for batch sizes that a real node uses.
 public struct ApplyMeasurement: Sendable {
+    /// The time that one kind of command took.
     public struct Result: Sendable {
         public var name: String
         public var rows: Int
@@ -14,9 +15,10 @@ public struct ApplyMeasurement: Sendable {
     private static let words = (0..<2_000).map { "word\($0)" }
     private let directory: String
 
-    /// - Parameter directory: must not exist; made and removed.
+    /// - Parameter directory: A scratch directory that must not exist yet. `run` creates and removes it.
     public init(directory: String) { self.directory = directory }
 
+    /// Applies `rows` commands of each kind in batches of `batch`, and times each kind.
     public func run(rows: Int, batch: Int) throws -> [Result] {
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: false)
         let store = try MemoryStore.open(directory: directory + "/store", options: StoreOptions())
@@ -68,7 +70,8 @@ public struct ApplyMeasurement: Sendable {
 
     private static let time = "2026-01-01T00:00:00+00:00"
 
-    /// Some seventy words out of two thousand, the same for the same number.
+    /// Builds a store command with about 500 bytes of words from a 2,000-word vocabulary. The same arguments always
+    /// give the same text.
     static func store(_ number: Int, version: Int) -> StoreCommand {
         var state = UInt64(number) &* 0x9E37_79B9_7F4A_7C15 &+ UInt64(version)
         var text: [String] = []

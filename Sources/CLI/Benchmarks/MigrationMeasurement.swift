@@ -1,14 +1,16 @@
 import Foundation
 import StateMachine
 
-/// How long a store that an earlier release filled takes to become one of this build, and for how long at a time.
+/// Measures how long it takes to migrate a store written by an earlier release, in total and for the longest single
+/// step.
 ///
-/// A node rests between migration steps. This measurement does not, so that it reports only the work.
+/// A node pauses between migration steps. This measurement does not, so that it reports only the work.
 public struct MigrationMeasurement: Sendable {
+    /// The timings of the initial fill and of the migration.
     public struct Result: Sendable {
-        /// Rows a second while the store was filled, with the tables and the text index of the earlier release.
+        /// Rows per second while the store was filled, using the earlier release's tables and text index.
         public var filledRowsPerSecond: Double
-        /// The entry that raises the feature level.
+        /// The time to apply the entry that raises the feature level.
         public var begin: Duration
         public var steps: Int
         public var longestStep: Duration
@@ -20,10 +22,11 @@ public struct MigrationMeasurement: Sendable {
 
     private let directory: String
 
-    /// - Parameter directory: must not exist; made and removed.
+    /// - Parameter directory: A scratch directory that must not exist yet. `run` creates and removes it.
     public init(directory: String) { self.directory = directory }
 
-    /// - Parameter rows: memories of 500 bytes.
+    /// Fills a store at the baseline feature level, then raises the level and times the migration.
+    /// - Parameter rows: The number of 500-byte memories to store.
     public func run(rows: Int) throws -> Result {
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: false)
         let store = try MemoryStore.open(directory: directory + "/store", options: StoreOptions())

@@ -1,46 +1,50 @@
 import Foundation
 import StateMachine
 
-/// How long a recall takes in stores of a given size, and how long such a store takes to open: without HTTP and
-/// consensus, and without the embedding of the question, which are measured elsewhere and do not grow with the store.
+/// Measures recall latency in a store of a given size, and the time to open that store.
 ///
-/// A query that finds nothing does not count as answered, however fast it was.
+/// It excludes HTTP, consensus and query embedding, which are measured elsewhere and do not grow with the store. It
+/// also reports how often the expected memory was found, because a fast query that finds nothing is worthless.
 public struct RecallMeasurement: Sendable {
+    /// The latency and hit rate of one kind of recall.
     public struct Row: Sendable {
         public var name: String
-        /// Milliseconds: half, 95 and 99 of a hundred take no longer.
+        /// The 50th, 95th and 99th percentile latencies in milliseconds.
         public var p50: Double
         public var p95: Double
         public var p99: Double
-        /// Questions whose memory was among the ten found.
+        /// The fraction of queries whose source memory was among the top ten results.
         public var foundShare: Double
     }
 
+    /// The timings of filling the store.
     public struct Filling: Sendable {
         public var applySeconds: Double
         /// The time from the first apply until the last vector was linked into the graph.
         public var linkedSeconds: Double
     }
 
+    /// The timings, vector counts and memory use after opening the store.
     public struct Opening: Sendable {
         public var openSeconds: Double
         /// The duration of the first recall after the store was opened.
         public var firstRecallMilliseconds: Double
         public var vectors: Int
         public var unlinked: Int
-        /// Resident bytes of the process that are its own, and those that are pages of files.
+        /// The process's resident anonymous memory and resident file-backed memory, in bytes.
         public var anonymousBytes: Int
         public var fileBytes: Int
     }
 
-    /// `compat` passes every row with any word of the question, which takes long in a large store.
+    /// `compat` ranking visits every row that contains any query word, which is slow in a large store, so it runs fewer
+    /// queries.
     private static let compatQuestionsMax = 50
 
     private let directory: String
     private let memories: SyntheticMemories
     private var options: StoreOptions
 
-    /// - Parameter directory: the directory that holds the store.
+    /// - Parameter directory: The directory that holds the store.
     public init(directory: String, memories: Int) {
         self.directory = directory
         self.memories = SyntheticMemories(count: memories)
@@ -48,7 +52,7 @@ public struct RecallMeasurement: Sendable {
         options.vectorModel = SyntheticMemories.model
     }
 
-    /// Makes the store; the directory must not exist.
+    /// Creates and fills the store. The directory must not exist yet.
     public func fill(progress: (String) -> Void) throws -> Filling {
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: false)
         let store = try MemoryStore.open(directory: directory, options: options)
@@ -66,25 +70,26 @@ public struct RecallMeasurement: Sendable {
         }
         _ = try store.checkpoint()
         let applied = Self.seconds(since: began)
-        var told = Int.max
+        var lastReported = Int.max
         store.waitForVectors { report in
-            if told - report.unlinked > 50_000 {
-                told = report.unlinked
-                progress("\(told) vectors are still to be linked")
+            if lastReported - report.unlinked > 50_000 {
+                lastReported = report.unlinked
+                progress("\(lastReported) vectors are still to be linked")
             }
             return report.unlinked == 0
         }
         return Filling(applySeconds: applied, linkedSeconds: Self.seconds(since: began))
     }
 
-    /// Opens the store in this process, which should have done nothing else.
+    /// Opens the store and runs one recall. For accurate memory figures, the process should have done nothing else
+    /// before.
     public func open() throws -> (store: MemoryStore, opening: Opening) {
         let began = ContinuousClock.now
         let store = try MemoryStore.open(directory: directory, options: options)
         let opened = Self.seconds(since: began)
-        let asked = ContinuousClock.now
+        let recallBegan = ContinuousClock.now
         _ = try ask(store, memories.question(-1)) { _ in }
-        let first = Self.seconds(since: asked)
+        let first = Self.seconds(since: recallBegan)
         let report = store.vectorReport()
         return (
             store,
@@ -95,7 +100,7 @@ public struct RecallMeasurement: Sendable {
         )
     }
 
-    /// One question after another, each kind on the same ones.
+    /// Runs the same `count` queries sequentially with each kind of ranking.
     public func questions(_ store: MemoryStore, count: Int) throws -> [Row] {
         let questions = (0..<count).map { memories.question($0) }
         func measure(
@@ -142,7 +147,7 @@ public struct RecallMeasurement: Sendable {
         return Double(took.seconds) + Double(took.attoseconds) * 1e-18
     }
 
-    /// A line of Linux's /proc/self/status; 0 where there is none.
+    /// Reads a memory size from Linux's /proc/self/status. Returns 0 if the file or the field is missing.
     private static func residentBytes(_ name: String) throws -> Int {
         let path = "/proc/self/status"
         guard FileManager.default.fileExists(atPath: path) else { return 0 }

@@ -1,8 +1,8 @@
 import RaftCore
 import StateMachine
 
-/// Memories and questions for measurements, as many as wanted: texts whose words are as unequal as those of a language,
-/// and vectors in clusters.
+/// Generates any number of memories and queries for benchmarks. Word frequencies are skewed as in natural language, and
+/// the vectors form clusters.
 ///
 /// The same number always gives the same memory. The data is for timing only and says nothing about recall quality.
 struct SyntheticMemories: Sendable {
@@ -12,7 +12,7 @@ struct SyntheticMemories: Sendable {
     private static let namespaces = 100
     private static let vocabulary = 20_000
     private static let wordsPerText = 60
-    /// Memories of one cluster of vectors, on average.
+    /// The average number of memories in one vector cluster.
     private static let clusterSize = 50
     private static let spread: Float = 0.7
 
@@ -22,7 +22,7 @@ struct SyntheticMemories: Sendable {
         var text: String
         var vector: [Float]
         var namespace: String
-        /// The memory that it was made from.
+        /// The ID of the memory that the query was derived from.
         var id: String
     }
 
@@ -48,7 +48,7 @@ struct SyntheticMemories: Sendable {
         return envelope
     }
 
-    /// Some words of a memory, and a vector near its own.
+    /// Builds a query from a few words of a random memory and a vector close to that memory's.
     func question(_ number: Int) -> Question {
         var random = SplitMix64(seed: UInt64(bitPattern: Int64(number)) &+ 0x5EED)
         let about = random.next(below: count)
@@ -61,7 +61,7 @@ struct SyntheticMemories: Sendable {
             vector: Self.unit(zip(own, noise).map { $0 + 0.5 * $1 }), namespace: namespace(about), id: id(about))
     }
 
-    /// The rank of a word is drawn so that the hundred most frequent ones make a third of a text.
+    /// Draws words from a skewed distribution in which the 100 most frequent words make up a third of a text.
     private func words(_ number: Int) -> [String] {
         var random = SplitMix64(seed: UInt64(number))
         return (0..<Self.wordsPerText).map { _ in
@@ -78,7 +78,7 @@ struct SyntheticMemories: Sendable {
         return Self.unit(zip(base, noise).map { $0 + Self.spread * $1 })
     }
 
-    /// A unit vector; later components are smaller, as in embeddings.
+    /// Returns a random unit vector whose later components are smaller, as in real embeddings.
     private func direction(_ random: inout SplitMix64) -> [Float] {
         Self.unit((0..<Self.dimension).map { random.normal() / Float($0 + 1).squareRoot() })
     }
@@ -93,7 +93,7 @@ extension SplitMix64 {
     /// Returns a random number in 0..<1.
     fileprivate mutating func unit() -> Double { Double(next() >> 11) / Double(1 << 53) }
 
-    /// Nearly normal: the sum of the four quarters of a word.
+    /// Returns an approximately normal value, by summing the four 16-bit quarters of a random word.
     fileprivate mutating func normal() -> Float {
         let word = next()
         let sum = (0..<4).reduce(Float(0)) { $0 + Float((word >> UInt64($1 * 16)) & 0xFFFF) / 65_536 }

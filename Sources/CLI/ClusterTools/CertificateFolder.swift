@@ -2,15 +2,17 @@ import Foundation
 import Posix
 import TLS
 
-/// What `mneme certs` keeps: an authority, and below it one directory to hand to each node and client.
+/// The directory that `mneme certs` manages: a CA, and one subdirectory of certificate files for each node and client.
 ///
-/// Everything is signed before the first file is written, so bad input leaves nothing behind. Each file is replaced by a
-/// rename, because running nodes read them.
+/// All certificates are signed before the first file is written, so invalid input leaves no files behind. Each file is
+/// replaced atomically by a rename, because running nodes read these files.
 public struct CertificateFolder: Sendable {
+    /// A node or client that a certificate is issued to.
     public struct Holder: Hashable, Sendable {
         public var name: String
         public var kind: CertificateAuthority.Holder
-        /// A colon would end the path in `curl --cert`. No name has a plus, so two cannot get the same directory.
+        /// Colons become `+`, because a colon would end the path in `curl --cert`. Names cannot contain `+`, so two
+        /// clients never share a directory.
         var directoryName: String { kind == .client ? "client-" + name.replacingOccurrences(of: ":", with: "+") : name }
 
         public init(name: String, kind: CertificateAuthority.Holder) {
@@ -18,7 +20,8 @@ public struct CertificateFolder: Sendable {
             self.kind = kind
         }
 
-        /// Loopback is always among the hosts, for commands that run on the node's machine.
+        /// Returns the holder for a node. Its hosts always include loopback, for commands that run on the node's
+        /// machine.
         public static func node(_ number: UInt64, hosts: [String] = []) -> Holder {
             let all = hosts + ["localhost", "127.0.0.1", "::1"]
             return Holder(name: "node-\(number)", kind: .node(numbers: [number], hosts: all))
@@ -32,7 +35,7 @@ public struct CertificateFolder: Sendable {
     public static let pathDefault = "./mneme-certs"
     public static let daysDefault = 365
     private static let daySeconds: Int64 = 86_400
-    /// The authority outlives the certificates that are made with it by so much.
+    /// How much longer the CA is valid than the certificates issued together with it.
     private static let authoritySeconds = 3_650 * daySeconds
 
     public let path: String
@@ -42,16 +45,19 @@ public struct CertificateFolder: Sendable {
 
     public init(path: String) { self.path = path }
 
+    /// Returns the paths of the files in the holder's subdirectory.
     public func files(of holder: Holder) -> CertificateFiles { .init(directory: "\(path)/\(holder.directoryName)") }
+    /// Returns whether the holder's certificate file exists.
     public func has(_ holder: Holder) -> Bool { access(files(of: holder).certificate, F_OK) == 0 }
 
-    /// It begins a day ago, for machines whose clocks are behind.
+    /// Returns a validity period that ends in `days` days. It starts one day ago, to allow for clocks that are behind.
     public static func validity(days: Int = daysDefault) -> CertificateAuthority.Validity {
         let now = Int64(time(nil))
         return (now - daySeconds)...(now + Int64(days) * daySeconds)
     }
 
-    /// Reads two comma lists. A node is `[NUMBER=]HOST[+HOST…]`; without a number it follows the one before it.
+    /// Parses the comma-separated values of `--nodes` and `--clients`. A node is `[NUMBER=]HOST[+HOST…]`, and NUMBER
+    /// defaults to the previous node's number plus one.
     public static func holders(nodes: String, clients: String) throws(ToolError) -> [Holder] {
         func parts(_ text: String, _ separator: String) -> [String] {
             text.components(separatedBy: separator).map { $0.trimmingCharacters(in: .whitespacesAndNewlines) }
@@ -61,7 +67,7 @@ public struct CertificateFolder: Sendable {
         for entry in parts(nodes, ",") where !entry.isEmpty {
             let sides = parts(entry, "=")
             number = sides.count == 1 ? number &+ 1 : UInt64(sides[0]) ?? 0
-            // `--nodes 3` is a count to `cluster up`, and would be one host here.
+            // Reject a numeric host: `--nodes 3` is a node count for `cluster up`, but would be read as one host here.
             guard sides.count <= 2, number > 0, let hosts = sides.last, UInt64(hosts) == nil else {
                 throw ToolError("--nodes: '\(entry)' is not HOST, or NUMBER=HOST with a number of at least 1")
             }
@@ -76,24 +82,27 @@ public struct CertificateFolder: Sendable {
         }
         var names: Set<String> = []
         for holder in holders where !names.insert(holder.name).inserted {
-            throw ToolError("\(holder.name) is named twice")
+            throw ToolError("\(holder.name) is listed twice")
         }
         return holders
     }
 
-    /// Makes the authority if there is none, and the holders' certificates. It replaces nothing.
+    /// Creates the holders' certificates, and the CA if there is none. It never replaces an existing certificate.
     public func create(_ holders: [Holder], valid: CertificateAuthority.Validity = validity()) throws(ToolError) {
         if let holder = holders.first(where: has) {
             throw ToolError(
-                "\(files(of: holder).certificate) exists already. `mneme certs renew` gives it new dates, and "
-                    + "--nodes NUMBER=HOST adds another node; for other hosts, remove its directory first")
+                """
+                \(files(of: holder).certificate) already exists. Use `mneme certs renew` to extend it, or --nodes \
+                NUMBER=HOST to add another node; to change its hosts, remove its directory first
+                """
+            )
         }
         let isNew = !hasAuthority
         let own: CertificateAuthority.Issued
         var signed: [Signed] = []
         do throws(TLSError) {
             let authority = isNew ? try CertificateAuthority(valid: Self.outliving(valid)) : try openAuthority()
-            if let lapse = authority.facts.lapse { throw .unusable("TLS authority \(authorityFile) \(lapse)") }
+            if let lapse = authority.facts.lapse { throw .unusable("CA certificate \(authorityFile) \(lapse)") }
             own = try authority.own()
             let trusted: [UInt8]? = try authority.bundle(keeping: authorityFile)
             for holder in holders {
@@ -108,8 +117,8 @@ public struct CertificateFolder: Sendable {
         try write(all + contents(of: signed))
     }
 
-    /// Gives holders new keys and dates, and extends the authority if it would expire before them.
-    /// - Parameter names: of their directories; none means all.
+    /// Issues new keys and certificates to existing holders, and extends the CA if it would expire before them.
+    /// - Parameter names: The names of the holders' subdirectories. An empty list renews all holders.
     public func renew(_ names: [String], valid: CertificateAuthority.Validity) throws(ToolError) -> [CertificateFiles] {
         var signed: [Signed] = []
         var extended: [UInt8]?
@@ -127,9 +136,10 @@ public struct CertificateFolder: Sendable {
         } catch {
             throw ToolError("\(error)")
         }
-        guard !signed.isEmpty else { throw ToolError("\(path) holds no directory with a tls.crt to renew") }
+        guard !signed.isEmpty else { throw ToolError("\(path) has no subdirectory with a tls.crt to renew") }
         var all = contents(of: signed)
-        // Until all holders have the extended authority, the next renewal must find that it is due.
+        // Save the extended CA only when all holders receive it. Until then, the next renewal must see that the CA
+        // still needs extending.
         if let extended, names.isEmpty { all.append((authorityFile, extended, 0o644)) }
         try write(all)
         return signed.map(\.files)
@@ -153,7 +163,8 @@ public struct CertificateFolder: Sendable {
         return all
     }
 
-    /// All files are written before the first is replaced, so that a full disk leaves no key beside another's certificate.
+    /// Writes all temporary files before renaming any, so that a full disk cannot leave a key beside a certificate that
+    /// does not match it.
     private func write(_ all: [Content]) throws(ToolError) {
         var staged: [[CChar]] = []
         do throws(ToolError) {
@@ -169,12 +180,13 @@ public struct CertificateFolder: Sendable {
         }
     }
 
-    /// A file that exists keeps its owner and mode, so that a node can still read a key that root has renewed.
-    /// - Returns: the path of a temporary file beside it.
+    /// Writes the new content of `file` to a temporary file beside it. If `file` exists, its owner and mode are copied,
+    /// so that a node can still read a key that root renewed.
+    /// - Returns: The path of the temporary file.
     private func stage(_ bytes: [UInt8], for file: String, mode: mode_t) throws(ToolError) -> [CChar] {
         let directory = (file as NSString).deletingLastPathComponent
         do { try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true) } catch {
-            throw ToolError("cannot make \(directory): \(error.localizedDescription)")
+            throw ToolError("cannot create \(directory): \(error.localizedDescription)")
         }
         var temporary = Array("\(file).XXXXXX".utf8CString)
         let descriptor = mkstemp(&temporary)
@@ -182,7 +194,7 @@ public struct CertificateFolder: Sendable {
         defer { close(descriptor) }
         var old = stat()
         let exists = stat(file, &old) == 0
-        // A short write sets no error number.
+        // A short write does not set errno, so report it as a full disk.
         errno = ENOSPC
         guard pwrite(descriptor, bytes, bytes.count, 0) == bytes.count,
             !exists || fchown(descriptor, old.st_uid, old.st_gid) == 0,

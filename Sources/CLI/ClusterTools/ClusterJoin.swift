@@ -1,19 +1,19 @@
 import Client
 import Posix
 
-/// Asks a running cluster to take in a new node: the one call that `mneme serve --join` makes before it is a node.
+/// Asks a running cluster to add a new node. `mneme serve --join` makes this request before it starts the node.
 ///
-/// Nothing is written to disk here; the caller saves the cluster's answer.
+/// Nothing is written to disk here; the caller saves the cluster's response.
 public struct ClusterJoin: Sendable {
-    /// Elections may come between; after this long there is no cluster that could take a node in.
+    /// Long enough to span leader elections. After this time the cluster is considered unavailable.
     private static let callMilliseconds: Int64 = 30_000
 
-    /// What the cluster says to the new node.
+    /// The node ID that the cluster assigned to the new node, and the cluster's identity and members.
     public struct Ticket: Hashable, Sendable {
         public var nodeID: UInt64
         public var clusterID: String
         public var members: [ClusterMember]
-        /// It is zero where the cluster has none yet.
+        /// The cluster's identity, or zero if it has none yet.
         public var identity: UInt64
 
         init(nodeID: UInt64, of cluster: ClusterMembers) {
@@ -24,9 +24,10 @@ public struct ClusterJoin: Sendable {
         }
     }
 
-    /// What a damaged directory still knows of its cluster. A name is not enough, because many have the default one.
+    /// The information that a damaged data directory still holds about its cluster. The name alone cannot identify a
+    /// cluster, because many clusters use the default name.
     public struct Traces: Sendable {
-        /// Zero when the directory does not tell, as a founder's does not.
+        /// The cluster's identity, or zero if the directory does not record it. An initial member's directory does not.
         var identity: UInt64
         var incarnations: Set<UInt64>
         var addresses: Set<String>
@@ -37,71 +38,81 @@ public struct ClusterJoin: Sendable {
             self.addresses = addresses
         }
 
-        /// The best evidence that there is decides.
+        /// Returns why `cluster` may not be the directory's cluster, or nil if it matches. Only the strongest available
+        /// evidence is used: the identity, else the incarnations, else the addresses.
         public func doubt(about cluster: ClusterMembers) -> String? {
             if identity != 0 {
-                return cluster.identity.flatMap { UInt64($0, radix: 16) } == identity ? nil : "has another identity"
+                return cluster.identity.flatMap { UInt64($0, radix: 16) } == identity ? nil : "has a different identity"
             }
             if !incarnations.isEmpty {
                 let theirs = cluster.members.compactMap { $0.incarnation.flatMap { UInt64($0, radix: 16) } }
-                return incarnations.isDisjoint(with: theirs) ? "has no member that this directory has met" : nil
+                return incarnations.isDisjoint(with: theirs) ? "has no member that is recorded in this directory" : nil
             }
             guard !addresses.isEmpty, addresses.isDisjoint(with: cluster.members.map(\.address)) else { return nil }
-            return "has no member at an address that this directory knows"
+            return "has no member at any address recorded in this directory"
         }
     }
 
     private let client: MemoryClient
 
-    /// - Parameter endpoints: where the cluster's nodes listen for clients.
+    /// - Parameter endpoints: The client (HTTP) endpoints of the cluster's nodes.
     public init(endpoints: [Endpoint]) {
         client = MemoryClient(
             endpoints: endpoints,
             options: ClientOptions(callTimeoutMilliseconds: ClusterJoin.callMilliseconds, roundPauseMilliseconds: 200))
     }
 
-    /// The name of the cluster that answers.
+    /// Fetches the cluster's name from the first node that responds.
     public func name() async throws(ToolError) -> String {
         do throws(ClientError) { return try await client.members().clusterID } catch {
             throw ToolError("join the cluster", error)
         }
     }
 
-    /// Returns as soon as the cluster has taken the node in as a learner; it catches up once it runs.
+    /// Adds the node to the cluster as a learner and returns without waiting for it to catch up.
     ///
-    /// Asking again for the same address gives the same id, as long as no node has spoken under it.
+    /// Repeating the request for the same address returns the same ID, as long as no node has contacted the cluster
+    /// with that ID.
     public func ask(_ member: NewMember) async throws(ToolError) -> Ticket {
         do throws(ClientError) {
-            let answer = try await client.addMember(member, waitMilliseconds: 0)
-            guard let id = answer.ids.first else { throw .invalidRequest("the cluster named no id") }
-            return Ticket(nodeID: id, of: answer.cluster)
+            let response = try await client.addMember(member, waitMilliseconds: 0)
+            guard let id = response.ids.first else {
+                throw .invalidRequest("the cluster's response contains no node id")
+            }
+            return Ticket(nodeID: id, of: response.cluster)
         } catch {
             throw ToolError("join the cluster", error)
         }
     }
 
-    /// Asks for a place for a node that starts anew where another was: it replaces that one, if that one still counts.
-    /// - Parameter old: the id of before; nil when the directory does not tell any more, which is well only when the
-    ///   cluster has taken the new node in already.
+    /// Adds a node that starts again with empty state. It replaces the previous node, if that node is still a member.
     /// - Parameters:
-    ///   - cluster: the name of the cluster that the node was in, if that is known.
-    ///   - formerAddress: where the directory says that `old` was. Every cluster has a node 1, so without this
-    ///     check a mistyped endpoint would replace a healthy voter of a neighbour.
+    ///   - old: The previous node's ID, or nil if the directory no longer records it. With nil, the call succeeds only
+    ///     if the cluster has already added the new node.
+    ///   - address: The Raft address of the new node.
+    ///   - cluster: The name of the previous node's cluster, if known.
+    ///   - previousAddress: The address that the directory records for `old`. Every cluster has a node 1, so without
+    ///     this check a mistyped endpoint would replace a healthy voter of another cluster.
+    ///   - evidence: Further information from the directory, used to check that the right cluster responded.
     public func askForPlace(
         of old: UInt64?, at address: String, in cluster: String? = nil, formerAddress: String? = nil,
         traces: Traces? = nil
     ) async throws(ToolError) -> Ticket {
         let known: ClusterMembers
         do throws(ClientError) { known = try await client.members() } catch {
-            throw ToolError("see the members", error)
+            throw ToolError("list the members", error)
         }
         if let cluster, !cluster.isEmpty, cluster != known.clusterID {
-            throw ToolError("the directory is of cluster '\(cluster)', but these nodes are of '\(known.clusterID)'")
-        }
-        if let doubt = traces?.doubt(about: known) {
             throw ToolError(
-                "the cluster that answered \(doubt): it may be another cluster. Nothing was changed. "
-                    + "If it is the right one, add --replaces \(old.map { String($0) } ?? "ID")")
+                "the directory belongs to cluster '\(cluster)', but these nodes belong to cluster '\(known.clusterID)'")
+        }
+        if let mismatch = traces?.doubt(about: known) {
+            throw ToolError(
+                """
+                the cluster that responded \(mismatch), so it may be a different cluster. Nothing was changed. If it \
+                is the right one, add --replaces \(old.map { String($0) } ?? "ID")
+                """
+            )
         }
         if let waiting = known.members.first(where: { $0.address == address && $0.incarnation == nil }),
             waiting.role != "voter"
@@ -110,24 +121,30 @@ public struct ClusterJoin: Sendable {
         }
         guard let old else {
             throw ToolError(
-                "the directory does not say which node it was; name it by --replaces. The members are:\n"
+                "the directory does not record its node id; give the id with --replaces. The members are:\n"
                     + MembershipText.table(known))
         }
         if let formerAddress, let member = known.member(old), ![formerAddress, address].contains(member.address) {
             throw ToolError(
-                "this directory is node \(old) at \(formerAddress), but the cluster that answered has its node \(old) "
-                    + "at \(member.address): it may be another cluster. If it is the right one, add --replaces \(old)")
+                """
+                this directory belongs to node \(old) at \(formerAddress), but the cluster that responded has node \
+                \(old) at \(member.address), so it may be a different cluster. If it is the right one, add --replaces \
+                \(old)
+                """
+            )
         }
         switch known.member(old)?.role {
         case "voter": return try await ask(NewMember(address: address, replaces: old))
         case nil: return try await ask(NewMember(address: address))
         default:
-            // A learner does not vote, so it can go in the same step.
+            // A learner does not vote, so it can be removed in the same membership change.
             do throws(ClientError) {
-                let answer = try await client.changeMembers(
+                let response = try await client.changeMembers(
                     add: [NewMember(address: address)], remove: [old], waitMilliseconds: 0)
-                guard let id = answer.ids.first else { throw .invalidRequest("the cluster named no id") }
-                return Ticket(nodeID: id, of: answer.cluster)
+                guard let id = response.ids.first else {
+                    throw .invalidRequest("the cluster's response contains no node id")
+                }
+                return Ticket(nodeID: id, of: response.cluster)
             } catch {
                 throw ToolError("join the cluster", error)
             }

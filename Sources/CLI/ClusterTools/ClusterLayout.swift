@@ -2,57 +2,59 @@ import Client
 import Foundation
 import Posix
 
-/// Where the nodes of a local cluster live: ids, ports, directories, and the command line of each.
+/// The IDs, ports, directories and command lines of the nodes of a local cluster.
 ///
-/// All of this is decided before any process starts.
+/// All of these are chosen before any process starts.
 public struct ClusterLayout: Hashable, Sendable {
+    /// The ID, ports and paths of one node.
     public struct Member: Hashable, Sendable {
         public var id: UInt64
         public var httpPort: Int
         public var raftPort: Int
-        /// Holds the data directory and the log file.
+        /// The directory that contains the node's data directory and its log file.
         public var directory: String
-        /// With TLS, these are the node's directory of certificates and what its clients use.
+        /// The node's certificate directory and the trust settings for its clients. Both are nil without TLS.
         public var certificates: String?
         public var trust: ClientTrust?
         public var endpoint: Endpoint { Endpoint(host: "127.0.0.1", port: httpPort, trust: trust) }
         public var dataDirectory: String { directory + "/data" }
         public var logPath: String { directory + "/node.log" }
     }
-    /// Raft listens this far above HTTP when a base port was asked for.
+    /// The distance from a node's HTTP port to its Raft port when a base port is given.
     public static let raftPortOffset = 100
 
-    /// The founders first, then those that join later.
+    /// The initial members, followed by the nodes that join later.
     public var members: [Member]
-    /// How many of the members found the cluster.
+    /// The number of members that bootstrap the cluster.
     public var founderCount: Int
     public var clusterID: String
     public var directory: String
-    /// Further arguments of `mneme serve`, the same for every member.
+    /// Extra arguments for `mneme serve`, passed to every member.
     public var serveArguments: [String] = []
 
     public var endpoints: [Endpoint] { members.map(\.endpoint) }
     public var founders: ArraySlice<Member> { members.prefix(founderCount) }
 
+    /// Assigns an ID, two ports and a directory to each node.
     /// - Parameters:
-    ///   - nodes: 1…9 founders.
-    ///   - joiners: 0…9 nodes that are prepared, to join when somebody starts them. Their ids are those that a cluster
-    ///     gives out when they join in this order.
-    ///   - basePort: HTTP port of node 1, the others follow; nil takes free ones anywhere.
+    ///   - nodes: The number of initial members, 1…9.
+    ///   - joiners: The number of extra nodes that can be started later to join, 0…9. Their IDs match those that the
+    ///     cluster assigns if they join in order.
+    ///   - basePort: The HTTP port of node 1; the other nodes use the following ports. Nil picks any free ports.
     /// - Throws: `ToolError` naming the port that is in use.
     public init(
         nodes: Int, joiners: Int = 0, directory: String, clusterID: String, basePort: Int?
     ) throws(ToolError) {
-        precondition((1...9).contains(nodes), "a local cluster has 1 to 9 founders")
-        precondition((0...9).contains(joiners), "at most 9 nodes are prepared to join")
+        precondition((1...9).contains(nodes), "a local cluster must have 1 to 9 initial members")
+        precondition((0...9).contains(joiners), "a local cluster can have at most 9 joining nodes")
         let ports = try ClusterLayout.ports(nodes: nodes + joiners, basePort: basePort)
         self.directory = directory
         self.clusterID = clusterID
         founderCount = nodes
-        members = (0..<nodes + joiners).map { place in
+        members = (0..<nodes + joiners).map { index in
             Member(
-                id: UInt64(place + 1), httpPort: ports.http[place], raftPort: ports.raft[place],
-                directory: "\(directory)/node-\(place + 1)")
+                id: UInt64(index + 1), httpPort: ports.http[index], raftPort: ports.raft[index],
+                directory: "\(directory)/node-\(index + 1)")
         }
     }
 
@@ -71,12 +73,13 @@ public struct ClusterLayout: Hashable, Sendable {
         let raft = http.map { $0 + raftPortOffset }
         for port in http + raft where !LoopbackPorts.isFree(port) {
             throw ToolError(
-                "port \(port) on 127.0.0.1 is in use; stop what listens there or choose another base port")
+                "port \(port) on 127.0.0.1 is in use; stop the process that listens on it or choose another base port")
         }
         return (http, raft)
     }
 
-    /// The arguments of `mneme` that start this member: a founder, or a node whose directory knows the rest.
+    /// Returns the `mneme` arguments that start an initial member, or that restart a joined node, which reads its
+    /// cluster settings from its data directory.
     public func arguments(for member: Member) -> [String] {
         guard founders.contains(member) else { return commonArguments(for: member) }
         var words = ["--node-id", "\(member.id)", "--cluster-id", clusterID]
@@ -84,8 +87,8 @@ public struct ClusterLayout: Hashable, Sendable {
         return commonArguments(for: member) + words
     }
 
-    /// The arguments of `mneme` that make this member join a running cluster.
-    /// - Parameter replaced: the voter that leaves as soon as this one votes.
+    /// Returns the `mneme` arguments that make this member join a running cluster.
+    /// - Parameter replaced: The voter to remove as soon as this member becomes a voter.
     public func arguments(for member: Member, joining endpoints: [Endpoint], replacing replaced: UInt64?) -> [String] {
         let through = endpoints.map(\.url).joined(separator: ",")
         var words = ["--join", through]
@@ -101,20 +104,20 @@ public struct ClusterLayout: Hashable, Sendable {
         ] + tls + serveArguments
     }
 
-    /// Has all members speak TLS, and makes the certificates that the folder lacks.
+    /// Enables TLS on all members, and creates any certificates that are missing from the directory at `path`.
     public mutating func useCertificates(in path: String) throws(ToolError) {
         let folder = CertificateFolder(path: URL(fileURLWithPath: path).standardized.path)
         let holders: [CertificateFolder.Holder] = members.map { .node($0.id) } + [.admin]
         let missing = holders.filter { !folder.has($0) }
         if !missing.isEmpty { try folder.create(missing) }
-        for place in members.indices {
-            members[place].certificates = folder.files(of: holders[place]).directory
-            members[place].trust = .directory(folder.files(of: .admin).directory)
+        for index in members.indices {
+            members[index].certificates = folder.files(of: holders[index]).directory
+            members[index].trust = .directory(folder.files(of: .admin).directory)
         }
     }
 
-    /// Makes the members' directories.
-    /// - Throws: when they cannot be made, or hold a cluster of another size.
+    /// Creates the members' directories.
+    /// - Throws: If they cannot be created, or if the directory already holds a cluster of a different size.
     public func prepareDirectories() throws(ToolError) {
         let files = FileManager.default
         var found = 0
@@ -128,7 +131,7 @@ public struct ClusterLayout: Hashable, Sendable {
             do {
                 try files.createDirectory(atPath: member.directory, withIntermediateDirectories: true)
             } catch {
-                throw ToolError("cannot make \(member.directory): \(error.localizedDescription)")
+                throw ToolError("cannot create \(member.directory): \(error.localizedDescription)")
             }
         }
     }

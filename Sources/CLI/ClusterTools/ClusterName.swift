@@ -1,8 +1,8 @@
 import Foundation
 import Posix
 
-/// The name of a cluster that lives in one directory: random, made once and kept there, so that the nodes of two
-/// directories never take each other for one cluster, whatever ports they meet on.
+/// The name of a local cluster, generated at random once and stored in the cluster's directory. Nodes from two
+/// directories therefore never mistake each other for one cluster, even if they use the same ports.
 enum ClusterName {
     private static let fileName = "cluster-id"
 
@@ -18,7 +18,7 @@ enum ClusterName {
             try (name + "\n").write(toFile: path, atomically: true, encoding: .utf8)
             return name
         } catch {
-            throw ToolError("cannot keep the cluster's name in \(path): \(error.localizedDescription)")
+            throw ToolError("cannot read or save the cluster name in \(path): \(error.localizedDescription)")
         }
     }
 }

@@ -1,7 +1,8 @@
 import Client
 import JSON
 
-/// What `cluster status` says about keys: which nodes are open, and who would be refused if they were not.
+/// The API key section of `cluster status`: nodes that require no authentication, and the callers that would be
+/// rejected if keys were required.
 extension ClusterStatusView {
     var keys: String {
         var table = TextTable([
@@ -14,7 +15,7 @@ extension ClusterStatusView {
             guard let keys = report.document["keys"] else { continue }
             if keys["mode"]?.stringValue == "optional" { isOptional = true }
             if let warning = keys["warning"]?.stringValue {
-                warnings += "\nWARNING: node \(report.nodeID) is open: \(warning.escapedLine)"
+                warnings += "\nWARNING: node \(report.nodeID) does not require authentication: \(warning.escapedLine)"
             }
             for caller in keys["without_key"]?.arrayValue ?? [] {
                 func text(_ name: String) -> String { caller[name]?.stringValue ?? "-" }
@@ -26,7 +27,7 @@ extension ClusterStatusView {
             }
         }
         guard isOptional else { return warnings }
-        return "\n\nkeys are optional until 'mneme keys require'\n"
-            + (isEmpty ? "nobody has come without one" : table.text) + warnings
+        return "\n\nkeys are optional until you run 'mneme keys require'\n"
+            + (isEmpty ? "no request has arrived without a key" : table.text) + warnings
     }
 }

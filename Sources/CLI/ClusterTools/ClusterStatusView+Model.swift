@@ -1,7 +1,8 @@
 import Client
 import JSON
 
-/// What `cluster status` says about the embedding model, once the cluster has chosen one or its nodes disagree.
+/// The embedding model section of `cluster status`. It appears once the cluster has chosen a model or its nodes use
+/// different ones.
 extension ClusterStatusView {
     var model: String {
         let reports = sights.compactMap(\.report).filter { $0.document["model"] != nil }
@@ -20,7 +21,8 @@ extension ClusterStatusView {
 }
 
 extension NodeReport {
-    /// How far the change to the next model is; nil if there is none, or this node has not loaded it.
+    /// The progress of re-embedding with the next model, or nil if no model change is under way or this node has not
+    /// loaded the next model.
     public var nextVectors: (count: Int, memories: Int)? {
         guard let vectors = document["model"]?["next_vectors"], let count = vectors["count"]?.integerValue,
             let memories = vectors["memories"]?.integerValue

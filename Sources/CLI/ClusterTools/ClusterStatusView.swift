@@ -1,9 +1,9 @@
 import Client
 import JSON
 
-/// `cluster status`: what the nodes say, side by side.
+/// Formats the status of all nodes side by side for `cluster status`.
 ///
-/// A node that did not answer is listed too, so that an outage is visible.
+/// Nodes that did not respond are listed too, so that an outage is visible.
 public struct ClusterStatusView: Sendable {
     public let endpoints: [Endpoint]
     public let sights: [ClusterWatcher.Sight]
@@ -13,7 +13,7 @@ public struct ClusterStatusView: Sendable {
         self.sights = sights
     }
 
-    /// Whether some node answered and a leader is known.
+    /// Whether at least one node responded and knows a leader.
     public var hasLeader: Bool {
         sights.contains { $0.report?.leaderID != nil }
     }
@@ -25,10 +25,10 @@ public struct ClusterStatusView: Sendable {
             ("COMMIT", .right), ("APPLIED", .right), ("DIGEST", .left), ("LAG", .right), ("LOG", .right),
             ("STATE", .left),
         ])
-        // The furthest anybody knows to be committed: how far a node is behind that is its lag.
+        // A node's lag is how far its applied index is behind the highest commit index that any node reports.
         let commitMax = sights.compactMap { $0.report?.commitIndex }.max() ?? 0
-        for (endpoint, sight) in zip(endpoints, sights) {
-            switch sight {
+        for (endpoint, result) in zip(endpoints, sights) {
+            switch result {
             case .reachable(let report):
                 let lag = commitMax > report.appliedIndex ? commitMax - report.appliedIndex : 0
                 table.add([
@@ -46,7 +46,7 @@ public struct ClusterStatusView: Sendable {
         return table.text + otherMembers + storage + model + tls + peers + keys + problem
     }
 
-    /// What each node keeps on its disk, and what waits there. Nodes of earlier builds do not say.
+    /// The disk usage and storage warnings of each node. Nodes that run older versions do not report them.
     private var storage: String {
         let parts = ["database", "write_ahead", "log", "spares", "snapshots", "vectors"]
         var table = TextTable((["disk of"] + parts + ["free"]).map { ($0.uppercased(), .left) })
@@ -67,7 +67,7 @@ public struct ClusterStatusView: Sendable {
         return reports.isEmpty ? "" : "\n\n" + table.text + warnings
     }
 
-    /// Members that none of the endpoints is, as the most recent of the nodes that answer knows them.
+    /// The members that did not respond at any of the endpoints, according to the most up-to-date node that did.
     private var otherMembers: String {
         let reports = sights.compactMap(\.report)
         guard let newest = reports.max(by: { ($0.appliedIndex, $0.term) < ($1.appliedIndex, $1.term) }) else {
@@ -79,36 +79,37 @@ public struct ClusterStatusView: Sendable {
         return "\nother members: " + names.joined(separator: ", ").escapedLine
     }
 
-    /// Stores of v0.6.3 beside the cluster, as its leader sees them, or else whoever answers.
+    /// The v0.6.3 federation peers, as reported by the leader, or by the first responding node if the leader did not
+    /// respond.
     private var peers: String {
         let reports = sights.compactMap(\.report)
-        let speaker = reports.first { $0.leaderID == $0.nodeID } ?? reports.first
-        guard let peers = speaker?.document["federation"]?["peers"]?.arrayValue, !peers.isEmpty else { return "" }
+        let source = reports.first { $0.leaderID == $0.nodeID } ?? reports.first
+        guard let peers = source?.document["federation"]?["peers"]?.arrayValue, !peers.isEmpty else { return "" }
         var table = TextTable([
             ("PEER", .left), ("OWED", .right), ("REFUSED", .right), ("LAST TAKEN", .left), ("STATE", .left),
         ])
         for peer in peers {
             let problem = peer["last_problem"]?.stringValue
             let isCopying = peer["copying"]?.boolValue ?? false
-            // Only the leader knows, and only once it has told the peer something.
-            let isHeardOf = peer["failures_in_a_row"]?.integerValue != nil
+            // Only the leader reports this field, and only after its first push to the peer.
+            let wasContacted = peer["failures_in_a_row"]?.integerValue != nil
             table.add([
                 peer["address"]?.stringValue ?? "-", peer["owed_changes"]?.text ?? "-",
                 peer["refused_changes"]?.text ?? "-", peer["acked_at"]?.stringValue ?? "never",
-                problem ?? (isCopying ? "is being told everything" : isHeardOf ? "answers" : "-"),
+                problem ?? (isCopying ? "receiving a full copy" : wasContacted ? "answers" : "-"),
             ])
         }
         return "\n\n" + table.text
     }
 
-    /// Set when the nodes that answer are of different clusters.
+    /// An error message if the responding nodes belong to different clusters, or nil.
     public var clusterProblem: String? {
         MixedClusters.problem(sights.compactMap(\.report)).map { "\($0); \(MixedClusters.advice)" }
     }
 
     public var json: JSONValue {
-        let nodes = zip(endpoints, sights).map { endpoint, sight -> JSONValue in
-            switch sight {
+        let nodes = zip(endpoints, sights).map { endpoint, result -> JSONValue in
+            switch result {
             case .reachable(let report):
                 ["endpoint": .string(endpoint.description), "reachable": true, "status": report.document]
             case .unreachable(let reason), .closed(let reason):

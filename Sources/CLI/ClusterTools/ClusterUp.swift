@@ -1,15 +1,16 @@
 import Client
 import Posix
 
-/// `cluster up`: a whole cluster in the foreground, until Ctrl-C.
+/// Implements `cluster up`, which runs a local cluster in the foreground until Ctrl-C.
 ///
 /// The command returns only after all its nodes have exited.
 public struct ClusterUp: Sendable {
+    /// The size, location and ports of the cluster to start.
     public struct Options: Hashable, Sendable {
         public var nodes: Int
         public var directory: String
         public var basePort: Int
-        /// The folder of certificates; nil speaks no TLS.
+        /// The certificate directory, or nil to run without TLS.
         public var certificates: String?
         public init(nodes: Int, directory: String, basePort: Int) {
             self.nodes = nodes
@@ -17,16 +18,17 @@ public struct ClusterUp: Sendable {
             self.basePort = basePort
         }
     }
-    /// How long the nodes may take to find a leader.
+    /// How long the nodes may take to elect a leader.
     private static let startLimit = Duration.seconds(30)
-    /// How often the children are looked at while the cluster runs.
+    /// How often to check whether a child process has exited.
     private static let deathCheckInterval = Duration.milliseconds(200)
 
     private let options: Options
     private let cluster: LocalCluster
     private let console = Console()
 
-    /// - Throws: `ToolError` for a port that is in use.
+    /// Plans the cluster and creates its name and any missing certificates, without starting a node.
+    /// - Throws: `ToolError` if a port is in use.
     public init(options: Options, executable: String = SystemText.ownExecutable()) throws(ToolError) {
         self.options = options
         var layout = try ClusterLayout(
@@ -36,8 +38,8 @@ public struct ClusterUp: Sendable {
         cluster = LocalCluster(layout: layout, executable: executable)
     }
 
-    /// Runs until a signal, or until every node died.
-    /// - Returns: the exit code.
+    /// Runs the cluster until a signal arrives or every node has exited.
+    /// - Returns: The exit code.
     public func run() async -> Int32 {
         let cluster = cluster
         let (failure, signal) = await SignalTrap.run(onSignal: { _ in }) { await self.serve() }
@@ -45,19 +47,19 @@ public struct ClusterUp: Sendable {
         let killed = await cluster.stopAll()
         for id in killed { console.line("node \(id) did not stop in time and was killed") }
         if signal != nil {
-            console.line("all nodes stopped; the data stays in \(options.directory)")
+            console.line("all nodes stopped; the data remains in \(options.directory)")
             return 0
         }
-        Console.error(block: "Error: \(failure ?? "all nodes ended")")
+        Console.error(block: "Error: \(failure ?? "all nodes exited")")
         return 1
     }
 
-    /// - Returns: why it ended; nil after a signal.
+    /// - Returns: Why the cluster stopped, or nil after a signal.
     private func serve() async -> String? {
         do throws(ToolError) {
             try cluster.startAll()
-            for (place, member) in cluster.layout.members.enumerated() {
-                let processID = cluster.child(place)?.processID ?? 0
+            for (index, member) in cluster.layout.members.enumerated() {
+                let processID = cluster.child(index)?.processID ?? 0
                 console.step("node \(member.id) started: pid \(processID), log \(member.logPath)")
             }
             try await waitForLeader()
@@ -72,18 +74,19 @@ public struct ClusterUp: Sendable {
         let watcher = ClusterWatcher(endpoints: cluster.endpoints)
         let cluster = cluster
         let console = console
-        let sights = try await watcher.wait(
+        let results = try await watcher.wait(
             for: "all nodes up with a leader", within: ClusterUp.startLimit, abort: { cluster.deaths().first },
-            until: { sights in
-                let up = sights.count { $0.report != nil }
-                console.progress("\(up) of \(sights.count) nodes answer, waiting for a leader …")
-                // Starting the nodes needs no key, although asking who leads them does.
-                return ClusterWatcher.isWhole(sights) || sights.allSatisfy(\.isClosed)
+            until: { results in
+                let up = results.count { $0.report != nil }
+                console.progress("\(up) of \(results.count) nodes are up, waiting for a leader …")
+                // If the nodes require an API key that this command lacks, the leader cannot be queried. It is then
+                // enough that they all respond.
+                return ClusterWatcher.isWhole(results) || results.allSatisfy(\.isClosed)
             })
-        if let leader = ClusterWatcher.leader(sights), let report = sights[leader].report {
-            console.step("node \(report.nodeID) leads (term \(report.term))")
+        if let leader = ClusterWatcher.leader(results), let report = results[leader].report {
+            console.step("node \(report.nodeID) is the leader (term \(report.term))")
         } else {
-            console.step("all nodes answer; clients need a key in \(ClientOptions.keyVariable)")
+            console.step("all nodes are up; clients need an API key in \(ClientOptions.keyVariable)")
         }
     }
 
@@ -105,13 +108,13 @@ public struct ClusterUp: Sendable {
         console.line("Ctrl-C stops all nodes.")
     }
 
-    /// Reports each child that dies; ends when none is left or the task is cancelled.
+    /// Reports each child process that exits. Returns when none is left or the task is cancelled.
     private func watchChildren() async throws(ToolError) -> String? {
         var reported: Set<String> = []
         while !Task.isCancelled {
             let deaths = cluster.deaths()
             for death in deaths where reported.insert(death).inserted { console.step(death) }
-            if deaths.count == options.nodes { return "all \(options.nodes) nodes ended" }
+            if deaths.count == options.nodes { return "all \(options.nodes) nodes exited" }
             do {
                 try await Task.sleep(for: ClusterUp.deathCheckInterval)
             } catch {

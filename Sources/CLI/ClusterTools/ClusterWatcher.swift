@@ -3,9 +3,9 @@ import Posix
 
 /// Polls the nodes until their status meets a condition or a deadline passes.
 ///
-/// There is no event to wait for across processes, so each node is asked every `pollInterval`.
+/// The nodes are separate processes and offer no event to wait for, so each is polled every `pollInterval`.
 public struct ClusterWatcher: Sendable {
-    /// 20 ms: well below an election, and nothing a node would feel.
+    /// 20 ms is much shorter than an election and puts no noticeable load on a node.
     public static let pollInterval = Duration.milliseconds(20)
 
     public let client: MemoryClient
@@ -17,11 +17,11 @@ public struct ClusterWatcher: Sendable {
             options: ClientOptions(attemptTimeoutMilliseconds: 2000, callTimeoutMilliseconds: 2000, limits: limits))
     }
 
-    /// One node's answer or why there is none.
+    /// One node's status, or the reason why it is unavailable.
     public enum Sight: Sendable {
         case reachable(NodeReport)
         case unreachable(String)
-        /// The node runs, but does not show its status to this caller.
+        /// The node is running but denied the status request (401, 403 or 429).
         case closed(String)
 
         var isClosed: Bool { if case .closed = self { true } else { false } }
@@ -32,18 +32,19 @@ public struct ClusterWatcher: Sendable {
         }
     }
 
-    /// Asks every node at the same time; results in the order of the endpoints.
+    /// Requests the status of all nodes concurrently. The results are in endpoint order.
     public func look() async -> [Sight] {
         await withTaskGroup(of: (Int, Sight).self) { group in
             for index in client.endpoints.indices {
                 group.addTask { (index, await self.look(at: index)) }
             }
-            var sights = [Sight](repeating: .unreachable("not asked"), count: client.endpoints.count)
-            for await (index, sight) in group { sights[index] = sight }
-            return sights
+            var results = [Sight](repeating: .unreachable("not asked"), count: client.endpoints.count)
+            for await (index, result) in group { results[index] = result }
+            return results
         }
     }
 
+    /// Requests the status of the node with this endpoint index.
     public func look(at index: Int) async -> Sight {
         do throws(ClientError) {
             return .reachable(try await client.status(of: index))
@@ -55,15 +56,15 @@ public struct ClusterWatcher: Sendable {
         }
     }
 
-    /// The reason without the endpoint, which the caller shows anyway.
+    /// Returns the error text without the endpoint, which the caller already shows.
     private static func reason(_ error: ClientError) -> String {
         if case .allEndpointsFailed(let failures, _) = error, let first = failures.first { return first.reason }
         return error.description
     }
 
-    /// Polls until `isReached` is true.
-    /// - Parameter abort: a reason to stop waiting, such as a child that died.
-    /// - Throws: `ToolError` with `what`, the time, and what the nodes said last.
+    /// Polls until `isReached` returns true.
+    /// - Parameter abort: Returns a reason to stop waiting early, such as a child process that exited.
+    /// - Throws: `ToolError` with the awaited condition, the time limit and the last status of each node.
     public func wait(
         for what: String, within limit: Duration, abort: @Sendable () -> String? = { nil },
         until isReached: @Sendable ([Sight]) -> Bool
@@ -71,17 +72,18 @@ public struct ClusterWatcher: Sendable {
         let clock = ContinuousClock()
         let deadline = clock.now + limit
         while true {
-            let sights = await look()
-            if isReached(sights) { return sights }
+            let results = await look()
+            if isReached(results) { return results }
             if let reason = abort() { throw ToolError(reason) }
             guard clock.now < deadline else {
                 throw ToolError(
-                    "\(what): not within \(limit.milliseconds) ms; last seen: \(summary(sights))")
+                    "timed out after \(limit.milliseconds) ms waiting for: \(what); last status: \(summary(results))")
             }
             try await pause()
         }
     }
 
+    /// Sleeps for one `pollInterval`, and throws if the task is cancelled.
     package func pause() async throws(ToolError) {
         do {
             try await Task.sleep(for: ClusterWatcher.pollInterval)
@@ -90,9 +92,9 @@ public struct ClusterWatcher: Sendable {
         }
     }
 
-    private func summary(_ sights: [Sight]) -> String {
-        zip(client.endpoints, sights).map { endpoint, sight in
-            switch sight {
+    private func summary(_ results: [Sight]) -> String {
+        zip(client.endpoints, results).map { endpoint, result in
+            switch result {
             case .reachable(let report):
                 "\(endpoint) \(report.role) term \(report.term) applied \(report.appliedIndex)/\(report.commitIndex)"
             case .unreachable(let reason), .closed(let reason): "\(endpoint) \(reason)"
@@ -100,15 +102,15 @@ public struct ClusterWatcher: Sendable {
         }.joined(separator: "; ")
     }
 
-    /// Index of the node that leads in the highest term among those that answer, and says so itself.
-    public static func leader(_ sights: [Sight]) -> Int? {
-        sights.indices
-            .filter { sights[$0].report?.role == "leader" }
-            .max { (sights[$0].report?.term ?? 0) < (sights[$1].report?.term ?? 0) }
+    /// Returns the index of the node that reports itself as leader. If several do, the one with the highest term wins.
+    public static func leader(_ results: [Sight]) -> Int? {
+        results.indices
+            .filter { results[$0].report?.role == "leader" }
+            .max { (results[$0].report?.term ?? 0) < (results[$1].report?.term ?? 0) }
     }
 
-    /// Whether all nodes answer and one of them leads.
-    public static func isWhole(_ sights: [Sight]) -> Bool {
-        sights.allSatisfy { $0.report != nil } && leader(sights) != nil
+    /// Returns whether all nodes responded and one of them is the leader.
+    public static func isWhole(_ results: [Sight]) -> Bool {
+        results.allSatisfy { $0.report != nil } && leader(results) != nil
     }
 }

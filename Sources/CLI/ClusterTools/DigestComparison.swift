@@ -2,19 +2,21 @@ import Client
 import JSON
 import Posix
 
-/// Compares what all nodes hold: their rolling digests at one index, also under load; and, when those differ or when
-/// asked, the content of their tables, down to the first row that is not the same.
+/// Implements `mneme cluster verify`, which checks that all nodes hold the same state.
 ///
-/// This implements `mneme cluster verify`. It only reads, and nodes that it could not compare do not count as equal.
+/// It compares the nodes' rolling digests at a common log index, which also works under load. If the digests differ, or
+/// on request, it also compares table contents to find the first differing row. It only reads, and it never reports
+/// nodes as equal if it could not compare them.
 public struct DigestComparison: Sendable {
+    /// The digests that were compared and the differences found.
     public struct Report: Sendable {
-        /// Index at which all nodes were compared.
+        /// The log index at which all nodes were compared.
         public var index: UInt64?
-        /// Digest of each node there, by endpoint.
+        /// Each node's digest at `index`.
         public var digests: [(endpoint: String, digest: String)] = []
-        /// Rows compared one by one.
+        /// The number of tables whose contents were compared.
         public var tablesCompared = 0
-        /// What differs, the first of each table; empty: all are the same.
+        /// The differences found, with at most one row for each table. Empty if all nodes are equal.
         public var differences: [String] = []
 
         public var isEqual: Bool { differences.isEmpty }
@@ -24,16 +26,18 @@ public struct DigestComparison: Sendable {
     private let client: MemoryClient
     private let limit: Duration
 
-    /// - Parameter limit: how long the nodes may take to be seen at one index.
+    /// - Parameter limit: How long to wait for all nodes to report a common log index.
     public init(_ endpoints: [Endpoint], within limit: Duration = .seconds(30)) {
         client = MemoryClient(endpoints: endpoints)
         self.limit = limit
     }
 
-    /// - Parameter content: compare the tables too, for which the nodes must stand still for a moment.
+    /// Compares the nodes and reports any differences.
+    /// - Parameter content: Whether to compare table contents even if the digests match. This requires a brief pause in
+    ///   writes.
     public func run(content: Bool) async throws(ToolError) -> Report {
-        let sights = await ClusterWatcher(endpoints: client.endpoints).look()
-        if let problem = ClusterStatusView(endpoints: client.endpoints, sights: sights).clusterProblem {
+        let results = await ClusterWatcher(endpoints: client.endpoints).look()
+        if let problem = ClusterStatusView(endpoints: client.endpoints, sights: results).clusterProblem {
             return Report(differences: [problem])
         }
         try await requireAllMembers()
@@ -46,7 +50,10 @@ public struct DigestComparison: Sendable {
                 report.digests = zip(client.endpoints, recent).map { ("\($0)", $1[common] ?? "") }
             } else if ContinuousClock.now > deadline {
                 throw ToolError(
-                    "the nodes were not seen at one index within \(limit); is one of them behind or down?")
+                    """
+                    the nodes did not reach a common log index within \(limit); check whether a node is lagging or down
+                    """
+                )
             } else {
                 try await pause()
             }
@@ -58,27 +65,30 @@ public struct DigestComparison: Sendable {
         return report
     }
 
-    /// Who names one node of three has compared nothing.
+    /// Throws if there are fewer endpoints than members, because comparing a subset would not verify the cluster.
     private func requireAllMembers() async throws(ToolError) {
         let members: Int
         do throws(ClientError) {
             members = try await client.members().members.count
         } catch {
-            throw ToolError("see the members", error)
+            throw ToolError("list the members", error)
         }
         let named = Set(client.endpoints.map(\.description)).count
         guard named >= members else {
             throw ToolError(
-                "the cluster has \(members) members and \(named) endpoints were named: name all of them with --endpoints, "
-                    + "to compare them all")
+                """
+                the cluster has \(members) members, but only \(named) endpoints were given; list all members with \
+                --endpoints to compare them
+                """
+            )
         }
     }
 
-    // MARK: digests of the log
+    // MARK: log digests
 
-    private static func recent(_ answer: JSONValue) -> [UInt64: String] {
+    private static func recent(_ response: JSONValue) -> [UInt64: String] {
         var found: [UInt64: String] = [:]
-        for entry in answer["recent"]?.arrayValue ?? [] {
+        for entry in response["recent"]?.arrayValue ?? [] {
             guard let pair = entry.arrayValue, pair.count == 2, let index = pair[0].integerValue,
                 let digest = pair[1].stringValue
             else { continue }
@@ -104,20 +114,23 @@ public struct DigestComparison: Sendable {
         _ report: inout Report, until deadline: ContinuousClock.Instant
     ) async throws(ToolError) {
         while true {
-            let answers = try await eachNode("/cluster/v1/digests?tables=true")
-            let indexes = answers.map { $0["applied_index"]?.integerValue ?? -1 }
+            let responses = try await eachNode("/cluster/v1/digests?tables=true")
+            let indexes = responses.map { $0["applied_index"]?.integerValue ?? -1 }
             guard Set(indexes).count == 1 else {
                 guard ContinuousClock.now < deadline else {
                     throw ToolError(
-                        "the nodes apply different indexes (\(indexes)); stop the writers to compare their rows")
+                        """
+                        the nodes are at different applied indexes (\(indexes)); stop all writers to compare their rows
+                        """
+                    )
                 }
                 try await pause()
                 continue
             }
-            let tables = answers.map(Self.tables)
+            let tables = responses.map(Self.tables)
             report.tablesCompared = tables.first?.count ?? 0
-            for (place, table) in (tables.first ?? []).enumerated() {
-                let others = tables.map { $0.indices.contains(place) ? $0[place] : nil }
+            for (index, table) in (tables.first ?? []).enumerated() {
+                let others = tables.map { $0.indices.contains(index) ? $0[index] : nil }
                 guard others.contains(where: { $0?.digest != table.digest }) else { continue }
                 report.differences.append(try await firstDifference(in: table.name))
             }
@@ -125,8 +138,8 @@ public struct DigestComparison: Sendable {
         }
     }
 
-    private static func tables(_ answer: JSONValue) -> [Table] {
-        (answer["tables"]?.arrayValue ?? []).map {
+    private static func tables(_ response: JSONValue) -> [Table] {
+        (response["tables"]?.arrayValue ?? []).map {
             Table(
                 name: $0["table"]?.stringValue ?? "", rows: $0["rows"]?.integerValue ?? 0,
                 digest: $0["digest"]?.stringValue ?? "")
@@ -152,25 +165,25 @@ public struct DigestComparison: Sendable {
         }
     }
 
-    // MARK: asking
+    // MARK: requests
 
     private func eachNode(_ target: String) async throws(ToolError) -> [JSONValue] {
-        var answers: [JSONValue] = []
-        for place in client.endpoints.indices {
+        var responses: [JSONValue] = []
+        for index in client.endpoints.indices {
             do {
                 let answer = try await client.sendOnce(
-                    ClientRequest(method: "GET", target: target), to: place, timeoutMilliseconds: 60_000)
+                    ClientRequest(method: "GET", target: target), to: index, timeoutMilliseconds: 60_000)
                 guard answer.response.status == 200 else {
                     throw ToolError(
-                        "\(client.endpoints[place]) answers \(answer.response.status) to \(target): "
+                        "\(client.endpoints[index]) returned \(answer.response.status) for \(target): "
                             + answer.response.bodyText)
                 }
-                answers.append(try JSONValue.parse(answer.response.bodyBytes))
+                responses.append(try JSONValue.parse(answer.response.bodyBytes))
             } catch {
                 throw ToolError("\(error)")
             }
         }
-        return answers
+        return responses
     }
 
     private func pause() async throws(ToolError) {

@@ -1,9 +1,10 @@
 import Foundation
 import Posix
 
-/// Under `sudo -E` root has a person's `HOME`, and would leave directories there that the person cannot open.
+/// Stops root from creating directories that the owner of the parent directory cannot open. This can happen under `sudo
+/// -E`, where root inherits the user's `HOME`.
 public enum ForeignHome {
-    /// - Throws: when root is about to create `path` inside a directory of somebody else.
+    /// Throws if this process runs as root and would create `path` inside a directory that another user owns.
     public static func check(creating path: String) throws(ToolError) {
         guard geteuid() == 0, access(path, F_OK) != 0 else { return }
         var parent = URL(fileURLWithPath: path).standardized

@@ -2,9 +2,10 @@ import Client
 import Posix
 import Synchronization
 
-/// Real nodes of this executable on loopback, as children of this process.
+/// A cluster of real nodes that run on loopback as child processes.
 ///
-/// No child may be left running at the end. A node that exits is restarted only on request, so crashes stay visible.
+/// The caller must stop all children before it exits. A node that exits is restarted only on request, so crashes stay
+/// visible.
 public final class LocalCluster: Sendable {
     public let layout: ClusterLayout
     private let executable: String
@@ -12,8 +13,8 @@ public final class LocalCluster: Sendable {
     /// The processes in the order of the layout. An entry is nil until that node is first started.
     private let children: Mutex<[ChildProcess?]>
 
-    /// - Parameter embeds: whether the nodes may use an embedding model, if there is one; drills of the consensus are
-    ///   not to measure that.
+    /// - Parameter embeds: Whether the nodes may use an embedding model if one is installed. Consensus drills turn this
+    ///   off so that they do not measure embedding time.
     public init(layout: ClusterLayout, executable: String, embeds: Bool = true) {
         environment = embeds ? [:] : ["MNEME_EMBEDDINGS": "off"]
         self.layout = layout
@@ -23,98 +24,100 @@ public final class LocalCluster: Sendable {
 
     public var endpoints: [Endpoint] { layout.endpoints }
 
-    /// Starts every founder that is not running.
+    /// Starts every initial member that is not running.
     public func startAll() throws(ToolError) {
         try layout.prepareDirectories()
-        for place in layout.founders.indices { try start(place) }
+        for index in layout.founders.indices { try start(index) }
     }
 
-    /// Starts one member that has a directory, or a founder.
-    /// - Parameter place: index in the layout.
-    /// - Parameter executable: another build than the cluster's.
-    /// - Returns: its process id.
+    /// Starts an initial member, or restarts a member that already has a data directory.
+    /// - Parameter index: The member's index in the layout.
+    /// - Parameter executable: A build to run instead of the cluster's default executable.
+    /// - Returns: The process ID.
     @discardableResult
-    public func start(_ place: Int, executable: String? = nil) throws(ToolError) -> Int32 {
-        try start(place, layout.arguments(for: layout.members[place]), executable: executable)
+    public func start(_ index: Int, executable: String? = nil) throws(ToolError) -> Int32 {
+        try start(index, layout.arguments(for: layout.members[index]), executable: executable)
     }
 
-    /// Ends one member in order, and forgets it.
-    /// - Throws: when it does not end in time, or ends with anything but code 0.
-    public func stop(_ place: Int, within limit: Duration) async throws(ToolError) {
-        child(place)?.send(SignalNumber.terminate)
-        try await ended(place, "was stopped", within: limit)
+    /// Stops one member gracefully with SIGTERM, so that it is not reported as an unexpected exit.
+    /// - Throws: If the process does not exit in time or exits with a nonzero code.
+    public func stop(_ index: Int, within limit: Duration) async throws(ToolError) {
+        child(index)?.send(SignalNumber.terminate)
+        try await ended(index, "was stopped", within: limit)
     }
 
-    /// Starts a member that is to join the cluster of these endpoints.
+    /// Starts a member and has it join the cluster at these endpoints.
     public func join(
-        _ place: Int, through endpoints: [Endpoint], replacing replaced: UInt64? = nil
+        _ index: Int, through endpoints: [Endpoint], replacing replaced: UInt64? = nil
     )
         throws(ToolError)
     {
-        let member = layout.members[place]
-        try start(place, layout.arguments(for: member, joining: endpoints, replacing: replaced))
+        let member = layout.members[index]
+        try start(index, layout.arguments(for: member, joining: endpoints, replacing: replaced))
     }
 
-    /// Waits until a member that the cluster removed has ended by itself, as it should, and forgets it.
-    /// - Throws: when it does not end in time, or ends with anything but code 0.
-    public func retire(_ place: Int, within limit: Duration) async throws(ToolError) {
-        try await ended(place, "was removed", within: limit)
+    /// Waits for a member that was removed from the cluster to exit on its own, so that it is not reported as an
+    /// unexpected exit.
+    /// - Throws: If the process does not exit in time or exits with a nonzero code.
+    public func retire(_ index: Int, within limit: Duration) async throws(ToolError) {
+        try await ended(index, "was removed", within: limit)
     }
 
-    private func ended(_ place: Int, _ why: String, within limit: Duration) async throws(ToolError) {
-        let id = layout.members[place].id
-        guard let exit = await child(place)?.exited(within: limit) else {
-            throw ToolError("node \(id) \(why) and did not end within \(limit.milliseconds) ms")
+    private func ended(_ index: Int, _ why: String, within limit: Duration) async throws(ToolError) {
+        let id = layout.members[index].id
+        guard let exit = await child(index)?.exited(within: limit) else {
+            throw ToolError("node \(id) \(why) but did not exit within \(limit.milliseconds) ms")
         }
         guard exit == .code(0) else {
             throw ToolError(
-                "node \(id) \(why) and ended with \(exit)\(OutputTail.text(of: layout.members[place].logPath))")
+                "node \(id) \(why) and exited with \(exit)\(OutputTail.text(of: layout.members[index].logPath))")
         }
-        children.withLock { $0[place] = nil }
+        children.withLock { $0[index] = nil }
     }
 
     @discardableResult
     private func start(
-        _ place: Int, _ arguments: [String], executable other: String? = nil
+        _ index: Int, _ arguments: [String], executable other: String? = nil
     ) throws(ToolError) -> Int32 {
-        let member = layout.members[place]
-        if let running = child(place), running.exit == nil { return running.processID }
+        let member = layout.members[index]
+        if let running = child(index), running.exit == nil { return running.processID }
         for port in [member.httpPort, member.raftPort] where !LoopbackPorts.isFree(port) {
             throw ToolError("node \(member.id): port \(port) on 127.0.0.1 is in use")
         }
         let child = try ChildProcess(
             executable: other ?? executable, arguments: arguments, outputPath: member.logPath,
             environment: environment)
-        children.withLock { $0[place] = child }
+        children.withLock { $0[index] = child }
         return child.processID
     }
 
-    public func child(_ place: Int) -> ChildProcess? { children.withLock { $0[place] } }
+    /// Returns the process of the member with this layout index, or nil if it was never started or was stopped cleanly.
+    public func child(_ index: Int) -> ChildProcess? { children.withLock { $0[index] } }
 
-    /// kill -9, and wait until the process is gone.
-    public func kill(_ place: Int) async throws(ToolError) {
-        guard let child = child(place) else { return }
+    /// Sends SIGKILL to a member and waits until its process has exited.
+    public func kill(_ index: Int) async throws(ToolError) {
+        guard let child = child(index) else { return }
         child.send(SignalNumber.kill)
         guard await child.exited(within: .seconds(10)) != nil else {
-            throw ToolError("node \(layout.members[place].id) did not die of signal 9 within 10 s")
+            throw ToolError("node \(layout.members[index].id) did not exit within 10 s of SIGKILL")
         }
     }
 
-    /// Signals all children without waiting; for signal handlers and error paths.
+    /// Sends a signal to all children without waiting. Intended for signal handlers and error paths.
     public func signalAll(_ signal: Int32) {
         for child in children.withLock({ $0 }) { child?.send(signal) }
     }
 
-    /// Asks all to end, waits, and kills those that have not.
-    /// - Returns: ids of the members that had to be killed.
+    /// Sends SIGTERM to all nodes, waits up to `limit`, and kills those that are still running.
+    /// - Returns: The IDs of the members that had to be killed.
     @discardableResult
     public func stopAll(within limit: Duration = .seconds(10)) async -> [UInt64] {
         signalAll(SignalNumber.terminate)
         let clock = ContinuousClock()
         let deadline = clock.now + limit
         var killed: [UInt64] = []
-        for (place, member) in layout.members.enumerated() {
-            guard let child = child(place), child.exit == nil else { continue }
+        for (index, member) in layout.members.enumerated() {
+            guard let child = child(index), child.exit == nil else { continue }
             let remaining = max(.zero, deadline - clock.now)
             if await child.exited(within: remaining) == nil {
                 child.send(SignalNumber.kill)
@@ -125,21 +128,21 @@ public final class LocalCluster: Sendable {
         return killed
     }
 
-    /// Waits for a member that was started to end.
-    public func exited(_ place: Int, within limit: Duration) async -> ChildExit? {
-        await child(place)?.exited(within: limit)
+    /// Waits for a started member to exit. Returns nil on timeout or if the member has no process.
+    public func exited(_ index: Int, within limit: Duration) async -> ChildExit? {
+        await child(index)?.exited(within: limit)
     }
 
-    /// The children that ended although nobody stopped them, as a sentence each.
+    /// Returns a message for each child that has exited, except for those that were stopped cleanly or removed.
     public func deaths() -> [String] {
-        layout.members.enumerated().compactMap { place, member in
-            guard let exit = child(place)?.exit else { return nil }
-            return "node \(member.id) ended with \(exit)\(OutputTail.text(of: member.logPath))"
+        layout.members.enumerated().compactMap { index, member in
+            guard let exit = child(index)?.exit else { return nil }
+            return "node \(member.id) exited with \(exit)\(OutputTail.text(of: member.logPath))"
         }
     }
 }
 
-/// The three signals that are used here, by name.
+/// The numbers of the signals that the cluster tools use.
 package enum SignalNumber {
     package static let interrupt: Int32 = 2
     package static let kill: Int32 = 9

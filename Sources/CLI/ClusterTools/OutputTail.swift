@@ -1,15 +1,15 @@
 import Foundation
 
-/// The last lines a node wrote before it ended.
+/// Reads the last lines of a node's log after the node has exited.
 ///
-/// They go into error messages, so reading them never fails: a missing log gives no lines.
+/// The lines go into error messages, so reading never throws: a missing or unreadable log yields a short note instead.
 enum OutputTail {
     private static let linesMax = 6
     private static let bytesMax: UInt64 = 8192
 
-    /// `; its log says:` and the lines, or the path when there are none.
+    /// Returns a suffix for an error message: the log's path and its last lines, or the reason why there are none.
     static func text(of path: String) -> String {
-        // The handle closes its descriptor when it goes.
+        // The handle closes its descriptor when it is deallocated.
         guard let handle = FileHandle(forReadingAtPath: path) else { return " (no log at \(path))" }
         var bytes: [UInt8] = []
         do {

@@ -1,8 +1,9 @@
 import JSON
 
-/// Columns that line up.
+/// A plain-text table with aligned columns.
 ///
-/// A column is as wide as its widest cell, so nothing is wrapped or cut. Cells are escaped, so a row is one line.
+/// Each column is as wide as its widest cell, so nothing is wrapped or truncated. Cells are escaped, so each row is one
+/// line.
 public struct TextTable: Sendable {
     public enum Alignment: Sendable { case left, right }
 
@@ -11,7 +12,7 @@ public struct TextTable: Sendable {
 
     public init(_ columns: [(title: String, alignment: Alignment)]) { self.columns = columns }
 
-    /// - Precondition: one cell per column.
+    /// Appends a row, which must have one cell per column.
     public mutating func add(_ cells: [String]) {
         precondition(cells.count == columns.count, "a row needs one cell per column")
         rows.append(cells.map(\.escapedLine))

@@ -2,21 +2,21 @@ import ClusterTools
 import Foundation
 import TLS
 
-/// A directory with `ca.crt`, `tls.crt` and `tls.key`, judged as the node or client that uses it would.
+/// Checks a directory with `ca.crt`, `tls.crt` and `tls.key` by loading it as a node or client would.
 enum CertificateChecks {
     typealias Identity = (nodeID: UInt64, clusterName: String)
 
     private static let daysLeftMin = 30
     private static let renewal =
-        "mneme certs renew, where ca.key is, and copy the directory here; nodes need no restart"
+        "run mneme certs renew on the machine that has ca.key, then copy the directory here; nodes need no restart"
 
-    /// - Parameter identity: the node of the data directory, if one was looked at.
+    /// - Parameter identity: The node that owns the examined data directory, if there is one.
     static func findings(in directory: String, of identity: Identity?) -> [Finding] {
         let files = CertificateFiles(directory: directory)
         var found: [Finding] = []
         do throws(TLSError) {
             found.append(validity(of: try CertificateFacts(file: files.authority), "ca.crt"))
-            // A client may do without a certificate of its own.
+            // A client does not need a certificate of its own.
             guard access(files.certificate, F_OK) == 0 || access(files.key, F_OK) == 0 else { return found }
             let own = try CertificateFacts(file: files.certificate)
             found.append(validity(of: own, "tls.crt"))
@@ -29,11 +29,12 @@ enum CertificateChecks {
         } catch {
             found.append(
                 .problem(
-                    .certificate, "\(error)", "name a directory that mneme certs create made for this node or client"))
+                    .certificate, "\(error)",
+                    "use a directory that mneme certs create generated for this node or client"))
         }
         var status = stat()
         if stat(files.key, &status) == 0, status.st_mode & S_IROTH != 0 {
-            found.append(.warning(.certificate, "tls.key is readable by everybody", "chmod 600 \(files.key.shellWord)"))
+            found.append(.warning(.certificate, "tls.key is readable by all users", "chmod 600 \(files.key.shellWord)"))
         }
         return found
     }

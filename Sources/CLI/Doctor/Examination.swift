@@ -1,12 +1,13 @@
 import Client
 
-/// Looks at this machine, a data directory, certificates and running nodes, and says what to do about what it finds.
+/// Implements `mneme doctor`: checks this machine, data directories, certificates and running nodes, and suggests a fix
+/// for each problem.
 ///
 /// It changes nothing and starts no node.
 public struct Examination: Sendable {
-    /// The data directories to look at, whether they exist or not.
+    /// The data directories to check. They need not exist.
     public var directories: [String] = []
-    /// A directory of certificates, of a node or of a client.
+    /// The certificate directory of a node or client to check.
     public var certificates: String?
 
     private let client: MemoryClient
@@ -14,15 +15,17 @@ public struct Examination: Sendable {
     private let version: String
 
     /// - Parameters:
-    ///   - client: its endpoints are asked.
-    ///   - expectsNodes: false takes an endpoint at which nobody listens for the port of a node yet to be started.
-    ///   - version: of this program.
+    ///   - client: The client whose endpoints are checked.
+    ///   - expectsNodes: Whether a node should be running at each endpoint. If false, an endpoint without a listener is
+    ///     checked as the port of a node that has yet to start.
+    ///   - version: The version of this program.
     public init(_ client: MemoryClient, expectsNodes: Bool, version: String) {
         self.client = client
         self.expectsNodes = expectsNodes
         self.version = version
     }
 
+    /// Runs all checks and returns the findings grouped by subject.
     public func run() async -> Diagnosis {
         var diagnosis = Diagnosis()
         diagnosis.add("this machine", [.ok(.version, "mneme \(version)")] + MachineChecks.findings())
@@ -35,12 +38,12 @@ public struct Examination: Sendable {
         if let certificates {
             diagnosis.add("certificates in \(certificates)", CertificateChecks.findings(in: certificates, of: identity))
         }
-        let visits = await NodeVisit.all(client)
-        for visit in visits {
-            let name = visit.report.map { "node \($0.nodeID) at " } ?? ""
-            diagnosis.add("\(name)\(visit.endpoint)", NodeChecks.findings(visit, isExpected: expectsNodes))
+        let probes = await NodeVisit.all(client)
+        for probe in probes {
+            let name = probe.report.map { "node \($0.nodeID) at " } ?? ""
+            diagnosis.add("\(name)\(probe.endpoint)", NodeChecks.findings(probe, isExpected: expectsNodes))
         }
-        let reports = visits.compactMap(\.report)
+        let reports = probes.compactMap(\.report)
         if let first = reports.first {
             diagnosis.add("cluster \(first.clusterID)", MemberChecks.findings(reports, ownVersion: version))
         }

@@ -1,17 +1,18 @@
 import ClusterTools
 import JSON
 
-/// One thing that the doctor looked at, and how all of them are shown.
+/// The result of one `mneme doctor` check.
 public struct Finding: Hashable, Sendable {
+    /// The severity of a finding.
     public enum Level: String, Sendable {
         case ok
-        /// It works, but will not stay so, or is not safe.
+        /// The subject works now, but is unsafe or will stop working.
         case warning
-        /// It does not work now.
+        /// The subject does not work now.
         case problem
     }
 
-    /// Scripts go by these names.
+    /// The category of a finding. Scripts depend on these names.
     public enum Check: String, Sendable {
         case files, directory, disk, log, port, node, cluster, clock, certificate, version, keys, encryption
     }
@@ -19,7 +20,7 @@ public struct Finding: Hashable, Sendable {
     public var level: Level
     public var check: Check
     public var text: String
-    /// What to do, with the command where there is one; nil when all is well.
+    /// How to fix the problem, including the command if there is one. Nil for `ok` findings.
     public var advice: String?
 
     static func ok(_ check: Check, _ text: String) -> Finding { Finding(level: .ok, check: check, text: text) }
@@ -33,7 +34,9 @@ public struct Finding: Hashable, Sendable {
     }
 }
 
+/// All findings of one `mneme doctor` run, with their text and JSON renderings.
 public struct Diagnosis: Sendable {
+    /// The findings about one subject.
     public struct Section: Sendable {
         /// The machine, a directory, a node or the cluster.
         public var subject: String
@@ -42,6 +45,7 @@ public struct Diagnosis: Sendable {
 
     public var sections: [Section] = []
 
+    /// Returns the number of findings with this level in all sections.
     public func count(_ level: Finding.Level) -> Int { sections.flatMap(\.findings).count { $0.level == level } }
 
     mutating func add(_ subject: String, _ findings: [Finding]) {
@@ -64,6 +68,7 @@ public struct Diagnosis: Sendable {
         ]
     }
 
+    /// Formats the findings for a terminal, ending with the number of problems and warnings.
     public func text(usesColor: Bool) -> String {
         var lines: [String] = []
         for section in sections {
@@ -80,10 +85,11 @@ public struct Diagnosis: Sendable {
         let counts = [Finding.Level.problem, .warning].filter { count($0) > 0 }.map { level in
             "\(count(level)) \(level.rawValue)\(count(level) == 1 ? "" : "s")"
         }
-        return (lines + ["", counts.isEmpty ? "nothing is wrong" : counts.joined(separator: ", ")])
+        return (lines + ["", counts.isEmpty ? "no problems found" : counts.joined(separator: ", ")])
             .joined(separator: "\n")
     }
 
-    /// Texts quote files and servers, which must not be able to forge a line or steer the terminal.
+    /// Escapes text quoted from files and servers, so that it cannot forge an output line or send terminal control
+    /// codes.
     private static func printable(_ text: String) -> String { text.replacing("\n", with: " ").escapedLine }
 }

@@ -5,11 +5,12 @@ import NIOPosix
 import Posix
 import Server
 
-/// What a node that is started from this shell would find on this machine.
+/// Checks the resource limits and the clock that a node started from this shell would run with.
 enum MachineChecks {
-    /// With fewer, a node turns clients away long before it is busy.
+    /// Below this open-file limit, a node rejects clients long before it is busy.
     private static let openFilesComfortable = 4_096
-    /// 2025-01-01. A machine without a battery starts in 1970, or at the day its image was made.
+    /// The earliest plausible time, 2025-01-01. A machine without a clock battery boots in 1970 or on the day its image
+    /// was built.
     private static let secondsMin = 1_735_689_600
 
     static func findings() -> [Finding] {
@@ -18,39 +19,42 @@ enum MachineChecks {
         if fileBytesMax != .max {
             found.append(
                 .warning(
-                    .files, "no file may grow beyond \(ProgressEstimate.text(bytes: Int(clamping: fileBytesMax)))",
+                    .files, "the file size limit is \(ProgressEstimate.text(bytes: Int(clamping: fileBytesMax)))",
                     "ulimit -f unlimited, or LimitFSIZE=infinity in a systemd unit"))
         }
         let now = Date()
         found.append(
             now.timeIntervalSince1970 >= Double(secondsMin)
                 ? .ok(.clock, now.ISO8601Format())
-                : .problem(.clock, "it is \(now.ISO8601Format()), which cannot be", clockAdvice))
+                : .problem(
+                    .clock, "the system time \(now.ISO8601Format()) is too far in the past to be correct", clockAdvice))
         return found
     }
 
     static let clockAdvice = "timedatectl set-ntp true, on the machine whose clock is wrong"
 
-    /// - Parameter limit: the hard one, to which a node raises its soft one.
+    /// - Parameter limit: The hard limit, because a node raises its soft limit to that value.
     static func openFiles(limit: rlim_t) -> Finding {
         let text = "a node started from here may open \(limit == .max ? "any number of" : "\(limit)") files"
         let advice = "as root: ulimit -n 65536, or LimitNOFILE=65536 in a systemd unit"
         if limit < DescriptorLimit.limitMin {
-            return .problem(.files, "\(text), and needs \(DescriptorLimit.limitMin)", advice)
+            return .problem(.files, "\(text), but it needs at least \(DescriptorLimit.limitMin)", advice)
         }
-        guard limit >= openFilesComfortable else { return .warning(.files, "\(text), one for each client", advice) }
+        guard limit >= openFilesComfortable else {
+            return .warning(.files, "\(text), which limits the number of clients because each needs one", advice)
+        }
         return .ok(.files, text)
     }
 
-    /// A limit that cannot be read counts as none.
+    /// A limit that cannot be read is treated as unlimited.
     private static func limit(_ resource: __rlimit_resource) -> rlimit {
         var limit = rlimit(rlim_cur: .max, rlim_max: .max)
         getrlimit(__rlimit_resource_t(resource.rawValue), &limit)
         return limit
     }
 
-    /// Binds the address for a moment, without listening.
-    /// - Returns: why a node could not listen there; nil when it could.
+    /// Briefly binds the address, without listening on it.
+    /// - Returns: Why a node could not listen there, or nil if it could.
     static func obstacle(host: String, port: Int) -> String? {
         let address: SocketAddress
         do { address = try SocketAddress.makeAddressResolvingHost(host, port: port) } catch {
@@ -66,5 +70,5 @@ enum MachineChecks {
         }
     }
 
-    static func whoListens(on port: Int) -> String { "ss -ltnp 'sport = :\(port)' shows who has the port" }
+    static func whoListens(on port: Int) -> String { "ss -ltnp 'sport = :\(port)' shows which process uses the port" }
 }

@@ -1,13 +1,13 @@
 import Client
 import ClusterTools
 
-/// What shows only when the nodes' accounts are laid side by side.
+/// Cluster-wide checks that compare the status reports of all nodes.
 enum MemberChecks {
-    /// A leader hears from a sound member many times a second.
+    /// A leader hears from a healthy member many times a second.
     private static let silenceMillisecondsMax: UInt64 = 3_000
     private static let lagEntriesMax: UInt64 = 10_000
 
-    /// - Parameter reports: not empty.
+    /// - Parameter reports: Must not be empty.
     static func findings(_ reports: [NodeReport], ownVersion: String) -> [Finding] {
         if let problem = MixedClusters.problem(reports) { return [.problem(.cluster, problem, MixedClusters.advice)] }
         return members(reports) + digests(reports) + [versions(reports, own: ownVersion)]
@@ -16,7 +16,7 @@ enum MemberChecks {
     private static func members(_ reports: [NodeReport]) -> [Finding] {
         guard let leader = reports.filter({ $0.role == "leader" }).max(by: { $0.term < $1.term }) else {
             guard let id = reports.compactMap(\.leaderID).first else { return [] }
-            return [.ok(.cluster, "node \(id) leads; add it to --endpoints to have all members looked at")]
+            return [.ok(.cluster, "node \(id) is the leader; add it to --endpoints to check all members")]
         }
         var found: [Finding] = []
         for peer in leader.peers where peer.id != leader.nodeID {
@@ -32,17 +32,22 @@ enum MemberChecks {
             } else if let lag = peer.lagEntries, lag > lagEntriesMax {
                 found.append(
                     .warning(
-                        .cluster, "\(name) is \(lag) entries behind", "mneme cluster status --watch shows if it gains"))
+                        .cluster, "\(name) is \(lag) entries behind",
+                        "run mneme cluster status --watch to see whether it is catching up"))
             }
         }
         let voters = leader.peers.count { $0.role == "voter" }
         if voters == 2 {
             found.append(
                 .warning(
-                    .cluster, "of two voters neither may fail", "add a third: mneme serve --join URL --raft-port PORT"))
+                    .cluster, "with only two voters, the cluster cannot tolerate the failure of either",
+                    "add a third: mneme serve --join URL --raft-port PORT"))
         }
         guard found.isEmpty else { return found }
-        let text = voters > 1 ? "\(voters) voters, of which \((voters - 1) / 2) may fail" : "one node has the only copy"
+        let text =
+            voters > 1
+            ? "\(voters) voters, of which \((voters - 1) / 2) may fail"
+            : "a single node holds the only copy of the data"
         return [.ok(.cluster, text)]
     }
 
@@ -53,7 +58,7 @@ enum MemberChecks {
             return [
                 .problem(
                     .cluster, "nodes \(one.nodeID) and \(other.nodeID) differ at index \(one.appliedIndex)",
-                    "mneme cluster verify --content names the rows")
+                    "run mneme cluster verify --content to find the differing rows")
             ]
         }
         return []
@@ -66,9 +71,9 @@ enum MemberChecks {
             return .warning(
                 .version, each, "finish the upgrade: restart the older nodes with the new build, one at a time")
         }
-        guard versions[0] != own else { return .ok(.version, "all that answered run \(own)") }
+        guard versions[0] != own else { return .ok(.version, "all nodes that responded run \(own)") }
         return .warning(
-            .version, "the nodes run \(versions[0]), and this command is \(own)",
-            "after an upgrade, restart the nodes one at a time; else install their version here")
+            .version, "the nodes run \(versions[0]), but this command is version \(own)",
+            "if you have just upgraded, restart the nodes one at a time; otherwise install the nodes' version here")
     }
 }

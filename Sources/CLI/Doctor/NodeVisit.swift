@@ -1,32 +1,32 @@
 import Client
 import Foundation
 
-/// What came of asking one endpoint for its status.
+/// The result of requesting the status and the time from one endpoint.
 struct NodeVisit: Sendable {
     var endpoint: Endpoint
     var status: Result<NodeReport, ClientError>
-    /// How many seconds its clock is ahead of this machine's at least; negative when it is behind.
+    /// A lower bound on how many seconds the node's clock is ahead of this machine's. Negative if it is behind.
     var clockLeadSeconds: Int?
 
     var report: NodeReport? { if case .success(let report) = status { report } else { nil } }
 
-    /// All endpoints at once, so that silent ones cost their time only once. The order stays.
+    /// Probes all endpoints concurrently, so that their timeouts overlap. The results are in endpoint order.
     static func all(_ client: MemoryClient) async -> [NodeVisit] {
-        let tasks = client.endpoints.indices.map { place in Task { await visit(place, client) } }
-        var visits: [NodeVisit] = []
-        for task in tasks { visits.append(await task.value) }
-        return visits
+        let tasks = client.endpoints.indices.map { index in Task { await visit(index, client) } }
+        var probes: [NodeVisit] = []
+        for task in tasks { probes.append(await task.value) }
+        return probes
     }
 
-    private static func visit(_ place: Int, _ client: MemoryClient) async -> NodeVisit {
-        let endpoint = client.endpoints[place]
+    private static func visit(_ index: Int, _ client: MemoryClient) async -> NodeVisit {
+        let endpoint = client.endpoints[index]
         let timeout = client.options.attemptTimeoutMilliseconds
         do throws(ClientError) {
-            let report = try await client.status(of: place, timeoutMilliseconds: timeout)
+            let report = try await client.status(of: index, timeoutMilliseconds: timeout)
             let before = time(nil)
-            let health = try await client.sendOnce(ClientRequest(method: "GET", target: "/api/v1/health"), to: place)
+            let health = try await client.sendOnce(ClientRequest(method: "GET", target: "/api/v1/health"), to: index)
             let lead = health.response.header("date").flatMap(seconds).map { there in
-                // The answer was made at some time between the two readings.
+                // The node generated its response at some time between the two local clock readings.
                 there - min(max(there, before), time(nil))
             }
             return NodeVisit(endpoint: endpoint, status: .success(report), clockLeadSeconds: lead)
@@ -35,7 +35,7 @@ struct NodeVisit: Sendable {
         }
     }
 
-    /// Reads a date such as `Sun, 06 Nov 1994 08:49:37 GMT` (RFC 9110 §5.6.7).
+    /// Parses an HTTP date such as `Sun, 06 Nov 1994 08:49:37 GMT` (RFC 9110 §5.6.7) into Unix seconds.
     static func seconds(_ date: String) -> Int? {
         let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
         let words = date.split { $0 == " " || $0 == ":" }
@@ -44,8 +44,12 @@ struct NodeVisit: Sendable {
             return nil
         }
         var parts = tm()
-        (parts.tm_mday, parts.tm_mon, parts.tm_year) = (numbers[0], Int32(month), numbers[1] - 1_900)
-        (parts.tm_hour, parts.tm_min, parts.tm_sec) = (numbers[2], numbers[3], numbers[4])
+        parts.tm_mday = numbers[0]
+        parts.tm_mon = Int32(month)
+        parts.tm_year = numbers[1] - 1_900
+        parts.tm_hour = numbers[2]
+        parts.tm_min = numbers[3]
+        parts.tm_sec = numbers[4]
         return timegm(&parts)
     }
 }

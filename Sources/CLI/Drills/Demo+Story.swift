@@ -3,16 +3,16 @@ import ClusterTools
 import Posix
 import Synchronization
 
-/// The steps of the demo, and what it prints about each.
+/// The steps of the demo and their narration.
 extension Demo {
     func play(_ texts: SourceTexts, _ cluster: LocalCluster) async throws(ToolError) -> VerificationReport {
-        console.line("Mneme demo: three nodes on this machine, one of them will die while we write.")
+        console.line("Mneme demo: three nodes run on this machine, and the leader is killed during the writes.")
         console.line()
         let kill = LeaderKill(cluster: cluster)
         try cluster.startAll()
         console.step("started 3 nodes: \(cluster.endpoints.map(\.description).joined(separator: ", "))")
         let leader = try await kill.waitForLeader()
-        console.step("node \(leader.nodeID) leads (term \(leader.term))")
+        console.step("node \(leader.nodeID) is the leader (term \(leader.term))")
 
         let half = texts.texts.count / 2
         let ledger = WriteLedger()
@@ -42,20 +42,20 @@ extension Demo {
         let client = MemoryClient(endpoints: cluster.endpoints, options: WriteLoad.clientOptions)
         let clock = ContinuousClock()
         for (number, question) in questions.enumerated() {
-            let place = number % cluster.endpoints.count
+            let index = number % cluster.endpoints.count
             let begun = clock.now
             let page: MemoryPage
             do throws(ClientError) {
                 page = try await client.recall(
-                    question, MemoryFilter(namespace: Demo.namespace, limit: 2), first: place)
+                    question, MemoryFilter(namespace: Demo.namespace, limit: 2), first: index)
             } catch {
                 throw ToolError("recall '\(question)'", error)
             }
             let milliseconds = Demo.milliseconds(clock.now - begun)
             guard !page.memories.isEmpty else {
-                throw ToolError("recall '\(question)' found nothing among \(Demo.namespace)")
+                throw ToolError("recall '\(question)' found nothing in namespace \(Demo.namespace)")
             }
-            let id = cluster.layout.members[place].id
+            let id = cluster.layout.members[index].id
             console.step("recall \"\(question)\" through node \(id), \(milliseconds) ms:")
             for memory in page.memories {
                 let firstLine = memory.content.split(separator: "\n").first.map(String.init) ?? ""
@@ -75,22 +75,27 @@ extension Demo {
         guard await ledger.reached(texts.count / 3) else { throw writersEnded(ledger) }
         try await kill.kill(leader, ledger: ledger)
         let beforeKill = ledger.count
-        console.step("kill -9 of node \(leader.nodeID), the leader, after \(beforeKill) of them")
+        console.step("killed node \(leader.nodeID), the leader, with kill -9 after \(beforeKill) of these writes")
         guard await ledger.reached(beforeKill + (texts.count - beforeKill) / 2) else { throw writersEnded(ledger) }
         if let gap = ledger.timeToNextAcknowledgement {
-            console.step("writing goes on through the others: next acknowledgement \(Demo.milliseconds(gap)) ms later")
+            console.step(
+                """
+                writes continue on the other nodes: the next was acknowledged \(Demo.milliseconds(gap)) ms after the \
+                kill
+                """
+            )
         }
         let caughtUpIn = try await kill.restart(leader)
-        console.step("node \(leader.nodeID) is back, caught up \(Console.seconds(caughtUpIn)) s after its restart")
+        console.step("node \(leader.nodeID) restarted and caught up in \(Console.seconds(caughtUpIn)) s")
         await load
         try complete(ledger, expected: texts.count)
-        console.step("\(texts.count) acknowledged in \(Console.seconds(clock.now - begun)) s, the kill included")
+        console.step("\(texts.count) acknowledged in \(Console.seconds(clock.now - begun)) s, including the failover")
     }
 
     private func verify(
         _ acknowledged: [AcknowledgedMemory], _ cluster: LocalCluster
     ) async -> VerificationReport {
-        console.step("verifying: every acknowledged memory, byte for byte, on each node by itself")
+        console.step("verifying every acknowledged memory on each node, byte for byte")
         let report = await ClusterVerifier(cluster.endpoints).verify(acknowledged: acknowledged)
         for node in report.nodes {
             console.step(
@@ -100,8 +105,11 @@ extension Demo {
         guard report.isSound else { return report }
         console.line()
         console.line(
-            "All \(report.acknowledged) acknowledged memories are on all \(report.nodes.count) nodes, "
-                + "none twice, and the states are equal.")
+            """
+            All \(report.acknowledged) acknowledged memories are on all \(report.nodes.count) nodes, with no \
+            duplicates, and the nodes' states are identical.
+            """
+        )
         return report
     }
 
@@ -109,14 +117,14 @@ extension Demo {
         WriteLoad(endpoints: cluster.endpoints, writers: Demo.writers, ledger: ledger)
     }
 
-    /// Hands out each text once.
+    /// Returns a function that yields a store request for each text exactly once, and then nil.
     private static func queue(_ texts: [SourceText]) -> @Sendable () -> StoreRequest? {
         let handedOut = SharedCounter()
         return {
-            let place = handedOut.next()
-            guard place < texts.count else { return nil }
+            let index = handedOut.next()
+            guard index < texts.count else { return nil }
             return StoreRequest(
-                title: texts[place].title, content: texts[place].content, namespace: Demo.namespace, source: "import")
+                title: texts[index].title, content: texts[index].content, namespace: Demo.namespace, source: "import")
         }
     }
 
@@ -126,7 +134,7 @@ extension Demo {
 
     private func writersEnded(_ ledger: WriteLedger) -> ToolError {
         ToolError(
-            "the writing stopped after \(ledger.count) acknowledgements:\n"
+            "the writers stopped after \(ledger.count) acknowledgements:\n"
                 + ledger.failures.prefix(5).joined(separator: "\n"))
     }
 
@@ -137,7 +145,7 @@ extension Demo {
     }
 }
 
-/// Counts from 0, for any number of tasks.
+/// An atomic counter that starts at 0 and can be shared between tasks.
 final class SharedCounter: Sendable {
     private let value = Atomic<Int>(0)
     func next() -> Int { value.wrappingAdd(1, ordering: .relaxed).oldValue }

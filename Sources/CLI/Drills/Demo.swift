@@ -2,12 +2,14 @@ import Client
 import ClusterTools
 import Posix
 
-/// `make demo`: three real nodes, real text, a leader killed in the middle of the writing, and the proof afterwards.
+/// Implements `make demo`: starts three real nodes, stores real text, kills the leader during the writes, and verifies
+/// that nothing was lost.
 ///
-/// The demo reports success only if the verification passed, and cleans up after itself.
+/// The demo reports success only if the verification passed, and removes its processes and files.
 public struct Demo: Sendable {
+    /// The size of the demo, and whether its data and logs are kept afterwards.
     public struct Options: Hashable, Sendable {
-        /// How many memories to store at most.
+        /// The maximum number of memories to store.
         public var memories: Int
         public var keepsDirectory: Bool
         public init(memories: Int, keepsDirectory: Bool) {
@@ -27,7 +29,8 @@ public struct Demo: Sendable {
         self.executable = executable
     }
 
-    /// - Returns: the exit code: 0 verified, 1 not, 130 interrupted.
+    /// Runs the demo and prints its narration.
+    /// - Returns: The exit code: 0 if verification passed, 1 on any failure, or 130 after Ctrl-C.
     public func run() async -> Int32 {
         let directory: TemporaryDirectory
         let cluster: LocalCluster
@@ -41,7 +44,8 @@ public struct Demo: Sendable {
             Console.error(block: "Error: \(error)")
             return 1
         }
-        // On Ctrl-C nothing here is worth saving: the nodes die at once, whatever waits for them fails and cleans up.
+        // The demo's data is disposable, so Ctrl-C kills the nodes at once. Pending requests then fail and the cleanup
+        // below runs.
         let (failure, signal) = await SignalTrap.run(onSignal: { _ in cluster.signalAll(SignalNumber.kill) }) {
             await self.tell(texts, cluster)
         }
@@ -54,11 +58,11 @@ public struct Demo: Sendable {
         guard let failure else { return 0 }
         console.line()
         Console.error(block: "DEMO FAILED\n\(failure)")
-        if !options.keepsDirectory { Console.error("Run it with --keep to look at the nodes' logs afterwards.") }
+        if !options.keepsDirectory { Console.error("Run the demo with --keep to inspect the nodes' logs afterwards.") }
         return 1
     }
 
-    /// A fresh directory and a three-node layout on free ports in it.
+    /// Creates a temporary directory and a layout for three nodes on free ports.
     static func prepare(prefix: String) throws(ToolError) -> (TemporaryDirectory, ClusterLayout) {
         let directory = try TemporaryDirectory(prefix: prefix)
         do throws(ToolError) {
@@ -82,7 +86,7 @@ public struct Demo: Sendable {
         }
     }
 
-    /// - Returns: what failed, nil when everything held.
+    /// - Returns: A description of the failure, or nil if verification passed.
     private func tell(_ texts: SourceTexts, _ cluster: LocalCluster) async -> String? {
         do throws(ToolError) {
             let report = try await play(texts, cluster)

@@ -1,8 +1,9 @@
 import Client
 import JSON
 
-/// What the repetitions of a drill showed: a line each, and the percentiles.
+/// The results of the kill-leader drill: one row per repetition, and percentiles of the recovery times.
 public struct DrillReport: Hashable, Sendable {
+    /// The measurements and violations of one kill and restart of the leader.
     public struct Repetition: Hashable, Sendable {
         public var number: Int
         public var killedNode: UInt64
@@ -10,7 +11,7 @@ public struct DrillReport: Hashable, Sendable {
         public var acknowledgedAfterKill: Int
         public var nextAcknowledgementMilliseconds: Int64
         public var catchUpMilliseconds: Int64
-        /// Writes that were sent again with their key.
+        /// The number of writes that were sent again with the same idempotency key.
         public var replays: Int
         public var lost: Int
         public var doubled: Int
@@ -36,9 +37,10 @@ public struct DrillReport: Hashable, Sendable {
         ("REP", 4), ("KILLED", 7), ("BEFORE", 7), ("AFTER", 7), ("NEXT ACK", 10), ("CATCH-UP", 10), ("REPLAYS", 8),
         ("LOST", 5), ("DOUBLED", 8), ("DIGESTS", 8), ("RESULT", 7),
     ]
-    /// Fixed widths: lines appear one by one, as the repetitions end.
+    /// The table header. Columns have fixed widths because each row is printed as soon as its repetition ends.
     public static var header: String { columns.map { $0.0.leftPadded(to: $0.1) }.joined(separator: " ") }
 
+    /// Formats one repetition as a table row that aligns with `header`.
     public static func line(_ repetition: Repetition) -> String {
         let cells = [
             "\(repetition.number)", "node \(repetition.killedNode)", "\(repetition.acknowledgedBeforeKill)",
@@ -61,7 +63,7 @@ public struct DrillReport: Hashable, Sendable {
             "restart to caught up: p50 \(Percentile.of(catchUps, 50)) ms, p99 \(Percentile.of(catchUps, 99)) ms",
         ]
         if !finalViolations.isEmpty {
-            lines.append("last check over everything: \(finalViolations.count) violations")
+            lines.append("final check of all writes: \(finalViolations.count) violations")
             lines += finalViolations.prefix(20)
         }
         lines.append(passed ? "PASSED" : "FAILED")
@@ -96,14 +98,14 @@ public struct DrillReport: Hashable, Sendable {
     }
 }
 
-/// Nearest-rank percentiles: always a value that was measured.
+/// Computes nearest-rank percentiles, so the result is always one of the measured values.
 public enum Percentile {
-    /// - Parameter rank: 0…100.
-    /// - Returns: 0 for no values.
+    /// - Parameter rank: The percentile, 0…100.
+    /// - Returns: The value at that percentile, or 0 if `values` is empty.
     public static func of(_ values: [Int64], _ rank: Double) -> Int64 {
         guard !values.isEmpty else { return 0 }
         let sorted = values.sorted()
-        let place = Int((rank / 100 * Double(sorted.count)).rounded(.up))
-        return sorted[min(sorted.count, max(1, place)) - 1]
+        let position = Int((rank / 100 * Double(sorted.count)).rounded(.up))
+        return sorted[min(sorted.count, max(1, position)) - 1]
     }
 }

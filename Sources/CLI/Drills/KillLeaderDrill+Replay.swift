@@ -1,10 +1,10 @@
 import Client
 import ClusterTools
 
-/// The second half of "exactly once": the same key again gives the same answer, also from another node, after a leader
-/// change and a restart.
+/// Checks the idempotency half of "exactly once": a repeated key must return the same response, even from another node
+/// and after a leader change and a restart.
 ///
-/// A request is replayed byte for byte, because a node refuses a different request under the same key.
+/// A request is replayed byte for byte, because a node rejects a different request with the same key.
 extension KillLeaderDrill {
     private static let replaysAroundKill = 30
     private static let replaysElsewhere = 30
@@ -14,14 +14,15 @@ extension KillLeaderDrill {
         var violations: [VerificationReport.Violation] = []
     }
 
-    /// Sends writes again, most of them from around the kill, each through a node that did not acknowledge it.
-    /// - Parameter place: how many were acknowledged when the leader died.
+    /// Resends a sample of the writes, concentrated around the kill. Each goes through a different node from the one
+    /// that acknowledged it.
+    /// - Parameter killIndex: The number of writes that had been acknowledged when the leader was killed.
     func replay(
-        _ acknowledged: [AcknowledgedMemory], around place: Int, _ cluster: LocalCluster
+        _ acknowledged: [AcknowledgedMemory], around killIndex: Int, _ cluster: LocalCluster
     ) async -> Replays {
         var replays = Replays()
         let client = MemoryClient(endpoints: cluster.endpoints, options: WriteLoad.clientOptions)
-        for memory in KillLeaderDrill.sample(acknowledged, around: place) {
+        for memory in KillLeaderDrill.sample(acknowledged, around: killIndex) {
             let origin = cluster.endpoints.firstIndex(of: memory.endpoint) ?? 0
             let request = StoreRequest(
                 title: memory.title, content: memory.content, namespace: memory.namespace, source: "chaos",
@@ -47,8 +48,8 @@ extension KillLeaderDrill {
 
     private static func outcome(id: String, tag: String?) -> String { "\(id) version \(tag ?? "unknown")" }
 
-    private static func sample(_ all: [AcknowledgedMemory], around place: Int) -> [AcknowledgedMemory] {
-        let near = max(0, place - replaysAroundKill / 2)..<min(all.count, place + replaysAroundKill / 2)
+    private static func sample(_ all: [AcknowledgedMemory], around killIndex: Int) -> [AcknowledgedMemory] {
+        let near = max(0, killIndex - replaysAroundKill / 2)..<min(all.count, killIndex + replaysAroundKill / 2)
         let step = max(1, all.count / replaysElsewhere)
         let others = stride(from: 0, to: all.count, by: step).filter { !near.contains($0) }
         return (Array(near) + others).map { all[$0] }

@@ -3,15 +3,17 @@ import ClusterTools
 import Posix
 import Synchronization
 
-/// The leader is killed with -9 under load, comes back, and everything acknowledged must be there, once.
+/// Kills the leader with SIGKILL under load, restarts it, and checks that every acknowledged write was applied exactly
+/// once.
 ///
-/// All repetitions use the same cluster of three, so that logs grow, leaders move and recovery meets real history. Any
-/// violation fails the drill. It always removes its processes and directories.
+/// All repetitions use the same three-node cluster, so that logs grow, leadership moves and recovery runs on a
+/// realistic history. Any violation fails the drill. It always cleans up its processes and directories.
 public struct KillLeaderDrill: Sendable {
+    /// The number of kills, the write load and the output settings of the drill.
     public struct Options: Hashable, Sendable {
         public var repetitions: Int
         public var writers: Int
-        /// Acknowledged before the kill, and after it before the restart.
+        /// The number of writes to acknowledge before the kill, and again between the kill and the restart.
         public var writesPerPhase: Int
         public var printsJSON: Bool
         public var keepsDirectory: Bool
@@ -34,7 +36,9 @@ public struct KillLeaderDrill: Sendable {
         self.executable = executable
     }
 
-    /// - Returns: the exit code: 0 no violation, 1 any, 128 + signal when interrupted.
+    /// Runs the drill and prints its report.
+    /// - Returns: The exit code: 0 on success, 1 on any violation or error, or 128 plus the signal number if
+    ///   interrupted.
     public func run() async -> Int32 {
         let directory: TemporaryDirectory
         let cluster: LocalCluster
@@ -66,7 +70,7 @@ public struct KillLeaderDrill: Sendable {
 
     private struct Outcome: Sendable {
         var report = DrillReport()
-        /// Why it ended early.
+        /// The error that ended the drill early, if any.
         var failure: String?
     }
 
@@ -109,7 +113,8 @@ public struct KillLeaderDrill: Sendable {
         report.violations += replayed.violations
         var violations = report.violations.map(\.description)
         if ledger.acknowledged.contains(where: { $0.entityTag == nil }) {
-            violations.append("BLIND: an acknowledgement named no version, so doubled writes would not be seen")
+            violations.append(
+                "BLIND: an acknowledgement carried no version, so duplicated writes could not be detected")
         }
         return DrillReport.Repetition(
             number: number, killedNode: leader.nodeID, acknowledgedBeforeKill: times.acknowledgedAtKill,
@@ -125,7 +130,7 @@ public struct KillLeaderDrill: Sendable {
         var catchUp: Duration
     }
 
-    /// Kill, go on, restart, go on; the writers never pause.
+    /// Kills and restarts the leader while the writers run continuously.
     private func underLoad(
         _ number: Int, _ load: WriteLoad, _ kill: LeaderKill, _ leader: LeaderKill.Leader
     ) async throws(ToolError) -> Times {
@@ -154,7 +159,7 @@ public struct KillLeaderDrill: Sendable {
         }
     }
 
-    /// Every write has a title of its own, so that a lost or doubled one can be named.
+    /// Each write has a unique title, so that a lost or duplicated write can be identified.
     private static func request(repetition: Int, write: Int) -> StoreRequest {
         StoreRequest(
             title: "drill \(repetition) write \(write)",
@@ -163,7 +168,7 @@ public struct KillLeaderDrill: Sendable {
     }
 }
 
-/// Tells the writers that it is enough.
+/// A shared flag that signals the load tasks to stop.
 final class StopFlag: Sendable {
     private let value = Atomic<Bool>(false)
     var isSet: Bool { value.load(ordering: .relaxed) }

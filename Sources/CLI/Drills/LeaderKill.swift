@@ -2,11 +2,10 @@ import Client
 import ClusterTools
 import Posix
 
-/// One kill of the leader and its return, as the demo tells it and the drill repeats it.
-///
-/// This finds the leader, kills it, restarts it and waits until it has recovered.
+/// Finds the leader, kills it, restarts it and waits until it has recovered. The demo and the kill-leader drill share
+/// these steps.
 struct LeaderKill: Sendable {
-    /// How long a cluster may be without a leader before that is an error, and a node may take to catch up.
+    /// How long to wait for a leader to be elected, and for a restarted node to catch up.
     static let leaderLimit = Duration.seconds(30)
     static let catchUpLimit = Duration.seconds(120)
 
@@ -19,32 +18,32 @@ struct LeaderKill: Sendable {
     }
 
     struct Leader: Sendable {
-        /// Index in the layout.
+        /// The node's index in the layout.
         var place: Int
         var nodeID: UInt64
         var term: UInt64
     }
 
-    /// Waits until all nodes answer and one leads.
+    /// Waits until all nodes respond and one of them is the leader.
     func waitForLeader() async throws(ToolError) -> Leader {
         let cluster = cluster
-        let sights = try await watcher.wait(
+        let results = try await watcher.wait(
             for: "all nodes up with a leader", within: LeaderKill.leaderLimit, abort: { cluster.deaths().first },
             until: ClusterWatcher.isWhole)
-        guard let place = ClusterWatcher.leader(sights), let report = sights[place].report else {
-            throw ToolError("no node leads")
+        guard let index = ClusterWatcher.leader(results), let report = results[index].report else {
+            throw ToolError("no node is the leader")
         }
-        return Leader(place: place, nodeID: report.nodeID, term: report.term)
+        return Leader(place: index, nodeID: report.nodeID, term: report.term)
     }
 
-    /// kill -9, with the moment noted in the ledger before the signal leaves.
+    /// Records the current time in the ledger and then sends SIGKILL to the leader.
     func kill(_ leader: Leader, ledger: WriteLedger) async throws(ToolError) {
         ledger.markKill()
         try await cluster.kill(leader.place)
     }
 
-    /// Starts the node again and waits until it has applied what the leader has committed.
-    /// - Returns: the time from the start to that.
+    /// Restarts the killed node and waits until it has applied everything that the current leader has committed.
+    /// - Returns: The time from the restart until the node caught up.
     func restart(_ leader: Leader) async throws(ToolError) -> Duration {
         let clock = ContinuousClock()
         let begun = clock.now
@@ -53,9 +52,9 @@ struct LeaderKill: Sendable {
         _ = try await watcher.wait(
             for: "node \(leader.nodeID) caught up", within: LeaderKill.catchUpLimit,
             abort: { cluster.deaths().first },
-            until: { sights in
-                guard let place = ClusterWatcher.leader(sights), let leading = sights[place].report,
-                    let returned = sights[leader.place].report
+            until: { results in
+                guard let index = ClusterWatcher.leader(results), let leading = results[index].report,
+                    let returned = results[leader.place].report
                 else { return false }
                 return returned.appliedIndex >= leading.commitIndex
             })

@@ -1,9 +1,9 @@
 import Client
 import ClusterTools
 
-/// Concurrent writers that go round-robin through all nodes and do not let go of a write before it is acknowledged.
+/// Concurrent writers that send to all nodes round-robin and retry each write until it is acknowledged.
 ///
-/// A retry sends the same request under the same idempotency key, so each memory must be stored exactly once.
+/// A retry sends the same request with the same idempotency key, so each memory must be stored exactly once.
 struct WriteLoad: Sendable {
     /// One write may take this long, elections and restarts included, before it counts as failed.
     static let writeTimeoutMilliseconds: Int64 = 60_000
@@ -11,7 +11,7 @@ struct WriteLoad: Sendable {
     let endpoints: [Endpoint]
     let writers: Int
     let ledger: WriteLedger
-    /// Which endpoint the next write goes to, by its number; nil: all in turn.
+    /// Maps a write's sequence number to an endpoint index. If nil, writes go to all endpoints in turn.
     var choose: (@Sendable (Int) -> Int)?
 
     static var clientOptions: ClientOptions {
@@ -21,8 +21,8 @@ struct WriteLoad: Sendable {
             givesUpWhenNobodyListens: false)
     }
 
-    /// Writes until `next` has nothing more; then whoever waits for the ledger is let go.
-    /// - Parameter next: hands out each request once, to any writer.
+    /// Writes until `next` returns nil, then resumes the tasks that are waiting on the ledger.
+    /// - Parameter next: Returns each request once. All writers call it concurrently.
     func run(next: @escaping @Sendable () -> StoreRequest?) async {
         let turn = SharedCounter()
         await withTaskGroup(of: Void.self) { group in
@@ -31,8 +31,8 @@ struct WriteLoad: Sendable {
                     let client = MemoryClient(endpoints: endpoints, options: WriteLoad.clientOptions)
                     while !Task.isCancelled, let request = next() {
                         let number = turn.next()
-                        let place = choose.map { $0(number) } ?? number % endpoints.count
-                        guard await write(request, through: client, first: place) else { return }
+                        let index = choose.map { $0(number) } ?? number % endpoints.count
+                        guard await write(request, through: client, first: index) else { return }
                     }
                 }
             }
@@ -40,7 +40,7 @@ struct WriteLoad: Sendable {
         ledger.markWritersEnded()
     }
 
-    /// - Returns: false when the cluster did not take the write in time: then there is no point in going on.
+    /// - Returns: False if the write was not acknowledged, in which case the writer stops.
     private func write(_ request: StoreRequest, through client: MemoryClient, first: Int) async -> Bool {
         var request = request
         request.idempotencyKey = IdempotencyKey.random()
@@ -51,7 +51,9 @@ struct WriteLoad: Sendable {
                 ledger.acknowledge(AcknowledgedMemory(receipt: receipt, request: request), begunAt: begunAt)
                 return true
             case .queued:
-                ledger.giveUp(title: request.title, reason: "queued for approval, although nothing governs it")
+                ledger.giveUp(
+                    title: request.title,
+                    reason: "the write was queued for approval, although no governance policy applies")
             }
         } catch {
             ledger.giveUp(title: request.title, reason: error.description)

@@ -3,10 +3,10 @@ import JSON
 import MCP
 import Synchronization
 
-/// The messages that were read and not yet answered.
+/// The queue of messages that have been read but not yet handled.
 ///
-/// They are answered one at a time in their order, as by v0.6.3, so a script's recall sees its store. Reading goes ahead of
-/// that, within a bound, so that a cancellation reaches the call that it is about.
+/// Messages are handled one at a time and in order, as in v0.6.3, so a script's recall sees its earlier store. Reading
+/// runs ahead by a bounded amount, so that a cancellation can reach the call that it refers to.
 final class Backlog: Sendable {
     struct Entry: Sendable {
         var number: Int
@@ -16,12 +16,13 @@ final class Backlog: Sendable {
 
     private struct State {
         var lastNumber = 0
-        /// A cancelled entry is no longer here.
+        /// The request IDs of the entries that are queued or running, by entry number. Cancelling an entry removes it.
         var wanted: [Int: JSONValue] = [:]
         var running: (number: Int, task: Task<Void, Never>)?
     }
 
-    /// Reading waits while so many units are held: one for each message, and one more for each `unitBytes` of it.
+    /// Reading blocks while this many units are queued. A message costs one unit, plus one for every `unitBytes` of its
+    /// size.
     private static let unitsMax = 512
     private static let unitBytes = 64 << 10
 
@@ -29,8 +30,8 @@ final class Backlog: Sendable {
     private let state = Mutex(State())
     private let queue = AsyncStream.makeStream(of: Entry.self)
 
-    /// Blocks while the backlog is full.
-    /// - Returns: the number of the entry.
+    /// Queues a message, blocking while the backlog is full.
+    /// - Returns: The number of the new entry.
     @discardableResult
     func add(_ message: Result<RPCMessage, RPCError>, bytes: [UInt8]) -> Int {
         var id = JSONValue.null
@@ -48,14 +49,16 @@ final class Backlog: Sendable {
         return number
     }
 
-    /// - Returns: false when the entry's turn has come already, or it was cancelled.
+    /// Removes an entry from the queue so that the caller can handle it out of order.
+    /// - Returns: False if the entry has already started or was cancelled.
     func withdraw(_ number: Int) -> Bool {
         state.withLock { $0.running?.number != number && $0.wanted.removeValue(forKey: number) != nil }
     }
 
     func finish() { queue.continuation.finish() }
 
-    /// Returns when the input has ended and all of it was handled. The task of `handle` is cancelled with its request.
+    /// Handles the entries in order until the input has ended and the queue is empty. Cancelling a request cancels the
+    /// task that runs `handle` for it.
     func drain(_ handle: @escaping @Sendable (Entry) async -> Void) async {
         for await entry in queue.stream {
             let task = state.withLock { state in

@@ -6,10 +6,10 @@ import Operations
 import PersonalNode
 import Posix
 
-/// Imports the database that a configuration of v0.6.3 names, once, and never writes to it.
+/// Imports the database named in a v0.6.3 configuration, once. It never writes to that database.
 ///
-/// A register in the store says that it was done, so a deleted memory does not come back with the next session, and a new
-/// store gets the file anew. The register is written last: an import that was cut off is repeated.
+/// A register in the store records the import, so a deleted memory does not reappear in the next session, while a new
+/// store imports the file again. The register is written last, so an interrupted import is repeated.
 package struct FormerImport {
     let path: String
     let destination: Destination
@@ -23,62 +23,65 @@ package struct FormerImport {
 
     func outcome() async -> Outcome {
         do { return try await run() } catch {
-            let failure = "\(path) was not imported, and is tried again at the next start: \(error)"
+            let failure = "\(path) could not be imported; the import will be retried at the next start: \(error)"
             Console.error(block: "mneme: \(failure)")
             return .failed(failure)
         }
     }
 
-    /// Whether a session has brought the file into this node, where its newer memories then are.
+    /// Returns whether a session has already imported the file into this node. If so, the node holds all newer
+    /// memories.
     package static func wasImported(_ path: String, into node: PersonalNode) async throws -> Bool {
         guard access(node.directory.path + "/data", F_OK) == 0 else { return false }
         let file = open(path, O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { throw ToolError("open \(path)", errno: errno) }
         defer { close(file) }
-        let former = FormerImport(path: path, destination: .personal(node), options: ClientOptions())
-        try await node.reach(until: .now + .milliseconds(former.options.callTimeoutMilliseconds))
-        return try await former.notedStamp(of: file) != nil
+        let importer = FormerImport(path: path, destination: .personal(node), options: ClientOptions())
+        try await node.reach(until: .now + .milliseconds(importer.options.callTimeoutMilliseconds))
+        return try await importer.notedStamp(of: file) != nil
     }
 
-    /// What the file was like when it was imported; nil if it was not.
+    /// Returns the file's size and modification time as recorded at its import, or nil if it was never imported.
     private func notedStamp(of file: Int32) async throws -> String? {
         let client = MemoryClient(endpoints: destination.endpoints, options: options)
         for register in registers(of: file) {
-            let noted = try await client.send(ClientRequest(method: "GET", target: register)).response
-            if noted.status == 404 { continue }
-            guard noted.status == 200 else { throw ToolError(noted.bodyText) }
-            return noted.bodyText
+            let response = try await client.send(ClientRequest(method: "GET", target: register)).response
+            if response.status == 404 { continue }
+            guard response.status == 200 else { throw ToolError(response.bodyText) }
+            return response.bodyText
         }
         return nil
     }
 
     private func run() async throws -> Outcome {
         let file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
-        guard file >= 0 || errno == ENOENT else { throw ToolError("open it", errno: errno) }
+        guard file >= 0 || errno == ENOENT else { throw ToolError("open the file", errno: errno) }
         defer { if file >= 0 { close(file) } }
         guard file >= 0, lseek(file, 0, SEEK_END) != 0 else {
-            Console.error("mneme: there is nothing to import from \(path); memories are kept in \(place)")
+            Console.error("mneme: there is nothing to import from \(path); memories are stored in \(place)")
             return .whole
         }
-        // Agents that start together take turns. SQLite's own locks are of another kind, and do not notice.
+        // Serialize agents that start at the same time. `flock` does not interfere with SQLite's own POSIX locks.
         while flock(file, LOCK_EX | LOCK_NB) != 0, errno == EWOULDBLOCK { try await Task.sleep(for: .milliseconds(20)) }
         if case .personal(let node) = destination {
             try await node.reach(until: .now + .milliseconds(options.callTimeoutMilliseconds))
         }
-        let (client, stamp) = (MemoryClient(endpoints: destination.endpoints, options: options), stamp)
+        let client = MemoryClient(endpoints: destination.endpoints, options: options)
+        let stamp = stamp
         let registers = registers(of: file)
-        if let noted = try await notedStamp(of: file) {
-            if noted != stamp {
-                Console.error("mneme: \(path) has changed since its import; `mneme import` brings in what is new")
+        if let recorded = try await notedStamp(of: file) {
+            if recorded != stamp {
+                Console.error(
+                    "mneme: \(path) has changed since it was imported; run `mneme import` to import the changes")
             }
             return .whole
         }
         let report = try await Importer(destination.endpoints, options: options).run(path: path) { _, _, _ in }
         for register in registers {
-            let note = ClientRequest(
+            let request = ClientRequest(
                 method: "PUT", target: register, body: Array(stamp.utf8), idempotencyKey: IdempotencyKey.random())
-            let answer = try await client.send(note).response
-            guard answer.status == 200 else { throw ToolError(answer.bodyText) }
+            let response = try await client.send(request).response
+            guard response.status == 200 else { throw ToolError(response.bodyText) }
         }
         return tell(report)
     }
@@ -86,14 +89,18 @@ package struct FormerImport {
     private func tell(_ report: Importer.Report) -> Outcome {
         let lines = (report.warnings + report.errors + report.notes).prefix(20)
         for line in lines { Console.error("mneme: \(line)") }
-        if !report.leftOut.isEmpty { Console.error("mneme: not taken over: \(report.leftOut.joined(separator: ", "))") }
+        if !report.leftOut.isEmpty { Console.error("mneme: not imported: \(report.leftOut.joined(separator: ", "))") }
         Console.error(
-            "mneme: imported \(report.memories) memories and \(report.links) links from \(path) into \(place), "
-                + "\(report.errors.count) errors; the file is left as it was, and is not used any more")
+            """
+            mneme: imported \(report.memories) memories and \(report.links) links from \(path) into \(place), with \
+            \(report.errors.count) errors; the file was not modified and is no longer used
+            """
+        )
         let missed = report.errors.count + (report.counts.map { $0.skipped + $0.replaced } ?? 0)
         guard missed > 0 else { return .whole }
         return .partial(
-            "\(path) was imported, but \(missed) rows were refused or clashed:\n" + lines.joined(separator: "\n"))
+            "\(path) was imported, but \(missed) rows were rejected or conflicted with existing rows:\n"
+                + lines.joined(separator: "\n"))
     }
 
     private var place: String {
@@ -102,8 +109,9 @@ package struct FormerImport {
 
     private var realPath: String { URL(fileURLWithPath: path).resolvingSymlinksInPath().path }
 
-    /// A file is known by its path, and by its inode and time when its project was renamed. In a cluster, equal paths on
-    /// two machines are two files. A laptop's name changes, so it plays no part there.
+    /// Returns the registers that mark the file as imported: one keyed by its path, and one by its inode and
+    /// modification time in case its project is renamed. For a cluster the keys include the host name, because the same
+    /// path on two machines is two files. For a personal node they do not, because a laptop's host name can change.
     private func registers(of file: Int32) -> [String] {
         var status = stat()
         var names = [realPath]

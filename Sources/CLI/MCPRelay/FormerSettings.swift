@@ -4,25 +4,26 @@ import MCP
 import PersonalNode
 import TextFormats
 
-/// What the environment and `~/.config/ai-memory/config.toml` of v0.6.3 say.
+/// The v0.6.3 settings from the environment and from `~/.config/ai-memory/config.toml`.
 public struct FormerSettings: Sendable {
     private static let databaseDefault = "ai-memory.db"
 
     private let environment: [String: String]
     private let isCalledByFormerName: Bool
     private var values: [String: JSONValue] = [:]
-    /// Where the file is, or would be.
+    /// The path of the configuration file, whether or not it exists.
     public let path: String
     public private(set) var isLoaded = false
-    /// The first line of the file that is wrong.
+    /// A description of the first invalid line in the file, if any.
     public private(set) var problem: String?
     /// The path of a file that may hold settings but cannot be read.
     public private(set) var unreadablePath: String?
 
-    /// The single key that the server of v0.6.3 asks for.
+    /// The single API key that a v0.6.3 server requires.
     public var apiKey: String? { text("api_key") }
 
-    /// - Parameter isCalledByFormerName: only then is the file read, and a database looked for that nobody named.
+    /// - Parameter isCalledByLegacyName: Whether the program was invoked as `ai-memory`. Only then is the configuration
+    ///   file read and the default database used when none is specified.
     public init(_ environment: [String: String], isCalledByFormerName: Bool) {
         self.environment = environment.filter { !$0.value.isEmpty }
         self.isCalledByFormerName = isCalledByFormerName
@@ -36,19 +37,21 @@ public struct FormerSettings: Sendable {
         read(String(decoding: WrittenText.utf8(Array(data)), as: UTF8.self))
     }
 
-    /// - Parameter key: with its table in front, as in `ttl.mid_ttl_secs`.
+    /// Returns a value from the configuration file.
+    /// - Parameter key: The key, prefixed with its table, as in `ttl.mid_ttl_secs`.
     public func value(_ key: String) -> JSONValue? { values[key] }
 
     private func text(_ key: String) -> String? { values[key]?.stringValue }
 
-    /// Reads the part of TOML that these settings use: tables, and strings, numbers and booleans on one line. A line that
-    /// is wrong costs no other, because without `db` or `api_key` a command would use another store or leave it open.
+    /// Parses the subset of TOML that these settings use: tables, and single-line strings, numbers and booleans. An
+    /// invalid line does not affect the others, because losing `db` would select the wrong store and losing `api_key`
+    /// would leave it unprotected.
     private mutating func read(_ file: String) {
-        // TOML allows quotes around a name too.
+        // TOML also allows quoted names.
         func name(_ text: Substring) -> String { text.filter { !"\"' \t".contains($0) } }
         var table = ""
         var closing = String?.none
-        for (place, written) in file.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated() {
+        for (index, written) in file.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated() {
             let line = WrittenText.trimmed(String(written))
             let sides = line.split(separator: "=", maxSplits: 1)
             if let mark = closing {
@@ -60,15 +63,16 @@ public struct FormerSettings: Sendable {
             } else if sides.count == 2 {
                 let key = table + name(sides[0])
                 let rest = WrittenText.trimmed(String(sides[1]))
-                // Lists and long strings belong to keys that are not read here, and may go on for lines.
+                // Arrays and multi-line strings can span lines. No key that is used here has such a value, so skip
+                // them.
                 closing =
                     [("[", "]"), ("\"\"\"", "\"\"\"")].first { rest.hasPrefix($0) && !rest.dropFirst().contains($1) }?.1
                 values[key] = Self.scalar(rest)
                 guard let kind = Self.kind(of: key), values[key]?.kindName != kind else { continue }
                 values[key] = nil
-                problem = problem ?? "line \(place + 1): \(key) must be of the type \(kind)"
+                problem = problem ?? "line \(index + 1): \(key) must be of the type \(kind)"
             } else {
-                problem = problem ?? "line \(place + 1): expected key = value"
+                problem = problem ?? "line \(index + 1): expected key = value"
             }
         }
     }
@@ -81,7 +85,7 @@ public struct FormerSettings: Sendable {
         return Bool(word).map { .bool($0) } ?? Int64(word).map { .integer($0) }
     }
 
-    /// nil for a key that is not used.
+    /// Returns the expected type of a key, or nil if the key is not used.
     private static func kind(of key: String) -> String? {
         switch key {
         case "db", "tier", "api_key", "ollama_url", "llm_model": "string"
@@ -91,16 +95,19 @@ public struct FormerSettings: Sendable {
         }
     }
 
+    /// Resolves the path of the legacy database from the flag, `AI_MEMORY_DB` or the configuration file. Returns nil if
+    /// there is none.
     public func database(flag: String?) -> String? {
         var path = flag ?? environment["AI_MEMORY_DB"]
         if isCalledByFormerName, path == nil || path == Self.databaseDefault {
             path = text("db") ?? Self.databaseDefault
         }
-        // Clients start their servers without a shell.
+        // MCP clients start servers without a shell, so `~` has to be expanded here.
         guard let path, path.hasPrefix("~/"), !FileManager.default.fileExists(atPath: path) else { return path }
         return PersonalDirectory.home(environment) + path.dropFirst()
     }
 
+    /// Returns the Ollama model for the smart and autonomous tiers, or nil for any other tier.
     public func languageModel(for tier: Offer.FeatureTier?) -> LanguageModel? {
         guard tier == .smart || tier == .autonomous else { return nil }
         return LanguageModel(

@@ -1,6 +1,3 @@
-// The tools that need a language model. The model runs beside the agent, so they are made here of calls to other tools,
-// and a node never waits for one.
-
 import Client
 import JSON
 import MCP
@@ -8,19 +5,20 @@ import NIOPosix
 import Operations
 import TextFormats
 
-/// A model behind Ollama's `/api/chat`.
+/// A language model served by Ollama's `/api/chat` endpoint.
 public struct LanguageModel: Sendable {
     private static let timeoutMilliseconds: Int64 = 30_000
 
     let url: String
     let name: String
 
-    /// - Parameter purpose: begins the message of a failure.
+    /// Sends `task` as the system prompt and `text` as the user message, and returns the model's reply.
+    /// - Parameter purpose: The prefix of the error message if the request fails.
     func answer(_ task: String, about text: String, purpose: String) async throws(CallFailure) -> String {
         let messages: JSONValue = [
             ["content": .string(task), "role": "system"], ["content": .string(text), "role": "user"],
         ]
-        // Ollama would otherwise drop, without a word, what does not fit into the model's window.
+        // Without these options, Ollama silently drops input that does not fit into the model's context window.
         let body: JSONValue = [
             "messages": messages, "model": .string(name), "shift": false, "stream": false, "truncate": false,
         ]
@@ -40,26 +38,28 @@ public struct LanguageModel: Sendable {
             reply = try JSONValue.parse(response.bodyBytes)
         } catch {
             throw CallFailure(
-                "\(purpose): Ollama at \(url) must run and have the model (ollama pull \(name)): \(error)")
+                "\(purpose): Ollama at \(url) must be running and have the model (ollama pull \(name)): \(error)")
         }
         let content = WrittenText.trimmed(reply["message"]?["content"]?.stringValue ?? "")
         guard reply["done_reason"] != "length", !content.isEmpty else {
-            throw CallFailure("the model's answer is incomplete; give it less text, or raise OLLAMA_CONTEXT_LENGTH")
+            throw CallFailure("the model's response is incomplete; give it less text, or raise OLLAMA_CONTEXT_LENGTH")
         }
         return content
     }
 }
 
-/// What tools and the curator ask about memories.
+/// The prompts that the MCP tools and the curator use on memories.
 extension LanguageModel {
     fileprivate static let needsTier = " requires smart or autonomous tier with its model"
 
+    /// Asks the model to suggest lower-case tags for a memory.
     package func tags(for memory: JSONValue) async throws -> [String] {
         let task = "Give 3 to 5 short lower-case tags for the note, one on each line, and nothing else."
-        let answer = try await answer(task, about: Self.numbered([memory]), purpose: "auto-tagging" + Self.needsTier)
-        return Self.lines(answer.lowercased())
+        let reply = try await answer(task, about: Self.numbered([memory]), purpose: "auto-tagging" + Self.needsTier)
+        return Self.lines(reply.lowercased())
     }
 
+    /// Asks the model whether two memories contradict each other.
     package func contradict(_ pair: [JSONValue]) async throws -> Bool {
         try await answer(
             "Do the two notes contradict each other? Answer yes or no.", about: Self.numbered(pair),
@@ -67,6 +67,7 @@ extension LanguageModel {
         ).lowercased().hasPrefix("yes")
     }
 
+    /// Asks the model to merge several memories into one paragraph.
     package func summary(of memories: [JSONValue]) async throws -> String {
         try await answer(
             "Merge the numbered notes into one paragraph. Keep every fact, and add none.",
@@ -86,6 +87,10 @@ extension LanguageModel {
     }
 }
 
+/// The MCP tools that need a language model.
+///
+/// The model runs on the agent's machine, so the relay implements these tools by calling other tools. A node therefore
+/// never waits for a model.
 struct ModelTools {
     private let model: LanguageModel
     private let link: NodeLink
@@ -97,7 +102,7 @@ struct ModelTools {
         self.agentID = agentID
     }
 
-    /// nil: the node answers this call alone.
+    /// Returns the tool's result, or nil if the node can handle the call without a model.
     func result(of request: RPCMessage) async throws -> JSONValue? {
         let arguments = request.parameters["arguments"] ?? [:]
         if Offer.writes(request), arguments.asksForDryRun { return nil }
@@ -120,8 +125,8 @@ struct ModelTools {
 
     private func expand(_ query: String) async throws -> JSONValue {
         let task = "Give 5 to 8 search terms related to the text, one on each line, and nothing else."
-        let answer = try await model.answer(task, about: query, purpose: "query expansion" + LanguageModel.needsTier)
-        return ["expanded_terms": .strings(LanguageModel.lines(answer)), "original": .string(query)]
+        let reply = try await model.answer(task, about: query, purpose: "query expansion" + LanguageModel.needsTier)
+        return ["expanded_terms": .strings(LanguageModel.lines(reply)), "original": .string(query)]
     }
 
     private func tag(_ id: String) async throws -> JSONValue {
@@ -129,7 +134,8 @@ struct ModelTools {
         let offered = try await model.tags(for: memory)
         var all = memory["tags"]?.arrayValue?.compactMap(\.stringValue) ?? []
         for tag in offered where !all.contains(tag) && Validation.tags(all + [tag]) == nil { all.append(tag) }
-        // The model takes seconds, in which somebody else may have changed the tags.
+        // Pass the expected version, because another client may have changed the tags during the seconds that the model
+        // takes.
         _ = try await call(
             "update", ["expected_version": memory["version"] ?? .null, "id": .string(id), "tags": .strings(all)])
         return [
@@ -154,7 +160,8 @@ struct ModelTools {
             let missing = "memory not found: \(id)"
             do { sources.append(try await memory(id, missing: missing)) } catch {
                 guard "\(error)" == missing, arguments["idempotency_key"] != nil else { throw error }
-                // The node gives a repeated key its first outcome, and refuses any other call for the same reason.
+                // A missing source may mean that this is a retry. The node returns the original outcome for a repeated
+                // key, and otherwise rejects the call because of the missing memory.
                 return try await call("consolidate", marked.adding("summary", "see the archived sources")).adding(
                     "auto_summary", true)
             }
@@ -171,7 +178,7 @@ struct ModelTools {
             let summary = try await model.summary(of: memories)
             return start.adding("summary", .string(summary))
         } catch {
-            // A session can begin without its summary.
+            // The summary is optional, so a model failure does not fail the session start.
             return start
         }
     }

@@ -1,8 +1,3 @@
-// Carries one message at a time to `POST /mcp` of whichever node answers.
-//
-// Each message gets an idempotency key, so it can be sent again after any failure and still takes effect once. Unlike
-// `MemoryClient`, a link starts its node when that is gone, and lets go of a call as soon as it is cancelled.
-
 import Client
 import ClusterTools
 import JSON
@@ -10,6 +5,7 @@ import MCP
 import NIOPosix
 import PersonalNode
 
+/// Where the relay sends its calls: to a cluster's endpoints or to the user's personal node.
 public enum Destination: Sendable {
     case cluster([Endpoint])
     case personal(PersonalNode)
@@ -22,6 +18,11 @@ public enum Destination: Sendable {
     }
 }
 
+/// Sends one message at a time to `POST /mcp` on the first node that responds.
+///
+/// Each message gets an idempotency key, so it can be resent after any failure and still takes effect only once. Unlike
+/// `MemoryClient`, a link starts the personal node if it is not running, and abandons a call as soon as it is
+/// cancelled.
 actor NodeLink {
     private struct Failure: Error {
         var reason: String
@@ -29,9 +30,11 @@ actor NodeLink {
         var isListening = true
     }
 
-    /// A frozen node costs this much before the next is asked. It doubles with each round, for calls that do take long.
+    /// How long to wait for an unresponsive node before trying the next. The timeout doubles each round, to allow for
+    /// slow calls.
     private static let firstAttempt = Duration.seconds(2)
-    /// A restart takes less. After a failed call the next ones wait no longer either, or forty would take many minutes.
+    /// How long to wait for a node to restart. It is also the timeout for calls that follow a failed call; otherwise 40
+    /// queued calls would take many minutes to fail.
     private static let shortPatience = Duration.seconds(3)
 
     private let destination: Destination
@@ -53,12 +56,12 @@ actor NodeLink {
         }
     }
 
-    /// A client that has closed the input expects the process to end soon.
+    /// Stops waiting for node restarts, because a client that has closed the input expects the process to exit soon.
     func inputEnded() { waitsForRestarts = false }
 
     func close() async { for connection in connections { await connection.close() } }
 
-    /// Asks in the relay's own name, and returns the result.
+    /// Sends a request that the relay itself generates, and returns its result.
     func ask(_ method: String, _ parameters: JSONValue, as agentID: String? = nil) async throws -> JSONValue {
         let bytes = RPCMessage.encoded(id: 0, method, parameters)
         let reply = try await JSONValue.parse(send(RPCMessage(parsing: bytes), bytes, as: agentID))
@@ -68,7 +71,7 @@ actor NodeLink {
         return result
     }
 
-    /// Returns the node's reply as it came.
+    /// Forwards a message and returns the node's reply unchanged.
     func send(_ message: RPCMessage, _ bytes: [UInt8], as agentID: String?) async throws(CallFailure) -> [UInt8] {
         let key = IdempotencyKey.random()
         var request = ClientRequest(method: "POST", target: target, body: bytes, idempotencyKey: key)
@@ -81,7 +84,7 @@ actor NodeLink {
             return reply
         } catch {
             hasFailed = !Task.isCancelled
-            var text = "the memory cannot be reached: \(error.reason)"
+            var text = "cannot reach the memory store: \(error.reason)"
             if Offer.writes(message) {
                 let own = message.parameters["arguments"]?["idempotency_key"].flatMap {
                     $0.isNull || $0 == "" ? nil : $0
@@ -97,7 +100,8 @@ actor NodeLink {
         let start = ContinuousClock.now
         let limit = Duration.milliseconds(options.callTimeoutMilliseconds)
         let deadline = start + (hasFailed ? min(limit, Self.shortPatience) : limit)
-        var share = connections.count == 1 ? limit : min(Self.firstAttempt, (deadline - start) / connections.count)
+        var attemptTimeout =
+            connections.count == 1 ? limit : min(Self.firstAttempt, (deadline - start) / connections.count)
         var failures = [Int: Failure]()
         var isInDoubt = false
         var pause = Duration.milliseconds(10)
@@ -109,15 +113,18 @@ actor NodeLink {
                 isReached = true
             }
             for _ in connections.indices where !Task.isCancelled && (failures.isEmpty || .now < deadline) {
-                do { return try await attempt(request, within: min(share, deadline - .now)) } catch {
-                    (failures[preferred], isInDoubt, isReached) = (error, isInDoubt || error.mayHaveTakenEffect, false)
+                do { return try await attempt(request, within: min(attemptTimeout, deadline - .now)) } catch {
+                    failures[preferred] = error
+                    isInDoubt = isInDoubt || error.mayHaveTakenEffect
+                    isReached = false
                     preferred = (preferred + 1) % connections.count
                 }
             }
-            let isPatient = isInDoubt || (waitsForRestarts && !hasFailed && .now < start + Self.shortPatience)
-            if case .cluster = destination, !isPatient, !failures.values.contains(where: \.isListening) { break }
+            let keepsWaiting = isInDoubt || (waitsForRestarts && !hasFailed && .now < start + Self.shortPatience)
+            if case .cluster = destination, !keepsWaiting, !failures.values.contains(where: \.isListening) { break }
             do { try await Task.sleep(for: pause) } catch { break }
-            (share, pause) = (min(share * 2, limit), min(pause * 2, .milliseconds(200)))
+            attemptTimeout = min(attemptTimeout * 2, limit)
+            pause = min(pause * 2, .milliseconds(200))
         } while .now + pause < deadline
         let reasons = failures.sorted { $0.key < $1.key }.map { "\(destination.endpoints[$0.key]): \($0.value.reason)" }
         throw Failure(reason: reasons.joined(separator: "; "), mayHaveTakenEffect: isInDoubt)
@@ -140,9 +147,9 @@ actor NodeLink {
         }
         guard let outcome = response.header(MCPHeaders.outcome).flatMap(MCPHeaders.Outcome.init) else {
             if response.asksForTLS { throw Failure(reason: response.foreignText, isListening: false) }
-            // A proxy that fails may have passed the call on.
+            // A proxy may have forwarded the call before it failed.
             throw Failure(
-                reason: "HTTP status \(response.status); this is no Mneme, or a version without MCP",
+                reason: "HTTP status \(response.status); the server is not Mneme, or is a version without MCP support",
                 mayHaveTakenEffect: response.status >= 500, isListening: response.status >= 500)
         }
         if outcome == .answered { return response.bodyBytes }
@@ -154,6 +161,6 @@ actor NodeLink {
 }
 
 extension JSONValue {
-    /// The text in the result of a tool.
+    /// The text of the first content item in a tool result.
     var toolText: String? { self["content"]?.arrayValue?.first?["text"]?.stringValue }
 }

@@ -5,8 +5,10 @@ import JSON
 import MCP
 import Posix
 
-/// One MCP session on standard input and output. It opens no store: tools run on a node, so that any number of these
-/// processes share one memory, and any of them can be killed.
+/// Serves one MCP session on standard input and output.
+///
+/// The relay opens no store. Tools run on a node, so any number of relay processes can share the same memories, and any
+/// of them can be killed safely.
 public actor Relay {
     private static let pingWaitMax = Duration.seconds(3)
 
@@ -21,7 +23,8 @@ public actor Relay {
     private var identity: AgentIdentity
     private var importing: Task<FormerImport.Outcome, Never>?
 
-    /// - Parameter formerDatabase: a file of v0.6.3 that is imported before the first call, unless it was before.
+    /// - Parameter legacyDatabase: A v0.6.3 database to import before the first tool call, unless it was already
+    ///   imported.
     public init(
         offer: Offer, destination: Destination, options: ClientOptions, formerDatabase: String?, model: LanguageModel?
     ) {
@@ -37,17 +40,17 @@ public actor Relay {
         identity = AgentIdentity(named: options.agentID)
     }
 
-    /// Returns when the input has ended and every request has its reply.
+    /// Serves the session until the input has ended and every request has been replied to.
     public func run() async {
-        if let formerDatabase {
+        if let path = formerDatabase {
             importing = Task.detached { [destination, options] in
-                await FormerImport(path: formerDatabase, destination: destination, options: options).outcome()
+                await FormerImport(path: path, destination: destination, options: options).outcome()
             }
         }
-        // The node starts while the client shakes hands, and this connection keeps it for the session.
-        let keeper = NodeLink(destination, options: options, offer: offer)
-        let greeting = Task {
-            do { _ = try await keeper.ask("ping", [:]) } catch {
+        // Start the node during the client's handshake. This connection then keeps it running for the whole session.
+        let keepAlive = NodeLink(destination, options: options, offer: offer)
+        let firstPing = Task {
+            do { _ = try await keepAlive.ask("ping", [:]) } catch {
                 if !Task.isCancelled { Console.error(block: "mneme: \(error)") }
             }
         }
@@ -58,11 +61,11 @@ public actor Relay {
             Task { await link.inputEnded() }
         }
         await backlog.drain { await self.handle($0) }
-        greeting.cancel()
+        firstPing.cancel()
         for (request, end) in await watches.endAll() { await streams.send(offer.reply(to: request, end)) }
-        // Whoever runs the command only to import would otherwise get a part.
+        // Wait for the import. Otherwise a user who runs the command only to import would get a partial import.
         _ = await importing?.value
-        await keeper.close()
+        await keepAlive.close()
     }
 
     private nonisolated func add(_ line: LineCutter.Line, to backlog: Backlog) {
@@ -73,7 +76,8 @@ public actor Relay {
             let message = try RPCMessage(parsing: bytes)
             let number = backlog.add(.success(message), bytes: bytes)
             guard message.method == "ping" else { return }
-            // A client ends a server whose ping stays unanswered behind a slow call.
+            // Clients terminate a server that does not reply to pings, so a ping stuck behind a slow call skips the
+            // queue.
             Task {
                 try await Task.sleep(for: Self.pingWaitMax)
                 if backlog.withdraw(number) {
@@ -102,14 +106,14 @@ public actor Relay {
         if let reply, !Task.isCancelled { await streams.send(reply) }
     }
 
-    /// nil for a listen, whose reply is its end.
+    /// Returns the encoded reply, or nil for a `subscriptions/listen` request, which gets its reply only when it ends.
     private func reply(to request: RPCMessage, _ bytes: [UInt8]) async throws -> [UInt8]? {
         if let result = try offer.result(of: request) { return offer.reply(to: request, result) }
         guard bytes.count <= MCPDoor.messageBytesMax else {
             let sizes = request.parameters["arguments"]?.objectValue?.members.map { ($0.value.encoded().count, $0.key) }
             let largest = sizes?.max { $0.0 < $1.0 }?.1.prefix(64) ?? "the message"
             throw CallFailure(
-                "\(largest) exceeds max size: even a whole call is limited to \(MCPDoor.messageBytesMax) bytes")
+                "\(largest) exceeds max size: the entire call is limited to \(MCPDoor.messageBytesMax) bytes")
         }
         switch request.method {
         case "subscriptions/listen":
@@ -123,12 +127,12 @@ public actor Relay {
     }
 
     private func call(_ request: RPCMessage, _ bytes: [UInt8]) async throws -> [UInt8] {
-        // Clients hide standard error, so the agent is told once that it lacks its earlier memories.
+        // Clients hide standard error, so report a failed or partial import to the agent, once, in the tool result.
         let imported = await importing?.value
         importing = nil
         switch imported {
         case .failed(let failure):
-            throw CallFailure("\(failure)\nTell the user. This call was not carried out; the next ones will be.")
+            throw CallFailure("\(failure)\nTell the user. This call was not executed; later calls will be.")
         case .partial(let notice):
             let reply = try await JSONValue.parse(call(request, bytes))
             guard let result = reply["result"], let content = result["content"]?.arrayValue else {
@@ -145,7 +149,8 @@ public actor Relay {
     }
 }
 
-/// Who this process acts as, in the order of v0.6.3: as it was told, else after its client, else after its host.
+/// The agent ID that this process uses. As in v0.6.3, an explicit ID takes precedence, then one derived from the
+/// client's name, then one derived from the host.
 struct AgentIdentity {
     private(set) var agentID: String?
     private let isNamed: Bool
@@ -153,7 +158,8 @@ struct AgentIdentity {
     init(named: String?) {
         isNamed = named?.isEmpty == false
         do { agentID = try CallerIdentity.agentID(flag: named) } catch {
-            // The node refuses the calls that need a name, and says why. This only has to fit into a header.
+            // The node rejects calls that need a valid ID and explains why. Here the ID only has to be a valid header
+            // value.
             let bytes = (named ?? "?").utf8.prefix(256).map { (0x21..<0x7f).contains($0) ? $0 : UInt8(ascii: "?") }
             agentID = String(decoding: bytes, as: UTF8.self)
         }

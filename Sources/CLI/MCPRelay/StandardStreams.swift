@@ -1,10 +1,8 @@
-// Lines from standard input and to standard output. Either may be a pipe, a socket, a file or a terminal, blocking or not.
-
 import ClusterTools
 import Foundation
 import Posix
 
-/// Cuts bytes into lines, and never keeps more of one than its limit.
+/// Splits a byte stream into lines, buffering at most `bytesMax` bytes of any line.
 struct LineCutter {
     enum Line: Equatable {
         case whole([UInt8])
@@ -16,7 +14,7 @@ struct LineCutter {
 
     init(bytesMax: Int) { self.bytesMax = bytesMax }
 
-    /// Returns the lines that these bytes complete, without the blank ones.
+    /// Appends bytes and returns the lines that they complete, skipping lines that contain only whitespace.
     mutating func take(_ bytes: ArraySlice<UInt8>) -> [Line] {
         var lines = [Line]()
         var rest = bytes
@@ -28,32 +26,37 @@ struct LineCutter {
             if begun?.allSatisfy({ $0 == 0x20 || $0 == 0x09 || $0 == 0x0d }) != true {
                 lines.append(begun.map { .whole($0) } ?? .tooLong)
             }
-            (begun, rest) = ([], rest[(end + 1)...])
+            begun = []
+            rest = rest[(end + 1)...]
         }
     }
 }
 
+/// Reads lines from standard input and writes lines to standard output. Either stream may be a pipe, a socket, a file
+/// or a terminal, and blocking or non-blocking.
 struct StandardStreams: Sendable {
-    /// This is more than a node takes, so that the refusal of a large call can still carry its id.
+    /// Larger than a node's message limit, so that an oversized call can still be parsed and its error can carry the
+    /// request ID.
     static let lineBytesMax = 16 << 20
 
     private let output: Int32
     private let writing = DispatchQueue(label: "mneme-output")
 
-    /// From here on, whatever else prints in this process goes to standard error.
+    /// Takes over standard output. Anything else that this process prints afterwards goes to standard error.
     init() {
         output = fcntl(1, F_DUPFD_CLOEXEC, 3)
         dup2(2, 1)
         Thread.detachNewThread { [output] in
-            // Without events, `poll` returns only when the reader is gone. Then nobody is left to work for.
+            // With no events requested, `poll` returns only when the reader has closed its end. The client is then
+            // gone, so exit.
             Descriptor.wait(on: output, for: 0)
             _exit(0)
         }
     }
 
-    /// Blocks until the input ends. A last line needs no line end.
+    /// Passes each input line to `take`, blocking until the input ends. The last line needs no line ending.
     func readLines(_ take: (LineCutter.Line) -> Void) {
-        var cutter = LineCutter(bytesMax: Self.lineBytesMax)
+        var splitter = LineCutter(bytesMax: Self.lineBytesMax)
         var buffer = [UInt8](repeating: 0, count: 64 << 10)
         while true {
             let count = read(0, &buffer, buffer.count)
@@ -61,12 +64,12 @@ struct StandardStreams: Sendable {
                 Descriptor.wait(on: 0, for: POLLIN)
                 continue
             }
-            for line in cutter.take(count > 0 ? buffer[..<count] : [0x0a]) { take(line) }
+            for line in splitter.take(count > 0 ? buffer[..<count] : [0x0a]) { take(line) }
             if count <= 0 { return }
         }
     }
 
-    /// Returns when the line is written. A client that does not read holds up its own process and nothing else.
+    /// Writes a line and returns when it is written. A client that does not read blocks only its own relay process.
     func send(_ message: [UInt8]) async {
         await withCheckedContinuation { done in
             writing.async {

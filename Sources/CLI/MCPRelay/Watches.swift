@@ -1,13 +1,13 @@
 import JSON
 import MCP
 
-/// The resources that a session watches. One position in the cluster's stream of changes serves all of them, and it
-/// outlasts any node.
+/// Manages the resource subscriptions of a session. All of them share one position in the cluster's change stream,
+/// which stays valid if a node fails.
 actor Watches {
     enum Key: Hashable {
-        /// By the id of its request.
+        /// A `subscriptions/listen` request, identified by its request ID.
         case listen(JSONValue)
-        /// By its address.
+        /// A `resources/subscribe` subscription, identified by its URI.
         case resource(JSONValue)
     }
 
@@ -24,7 +24,8 @@ actor Watches {
 
     private var uris: Set<String> { Set(watches.values.flatMap(\.notices.uris)) }
 
-    /// - Returns: the result, when nothing could be granted and the listen is over at once.
+    /// - Returns: The final result if no resource could be subscribed to, so that the request ends at once. Otherwise
+    ///   nil.
     func listen(_ request: RPCMessage, asking link: NodeLink) async throws -> JSONValue? {
         let notices = try Notices(request)
         guard !notices.uris.isEmpty else {
@@ -44,7 +45,7 @@ actor Watches {
         if watches.isEmpty { polling?.cancel() }
     }
 
-    /// Returns the listens with the results that end them.
+    /// Ends all subscriptions, and returns each open `subscriptions/listen` request with its final result.
     func endAll() -> [(RPCMessage, JSONValue)] {
         defer { for key in watches.keys { remove(key) } }
         return watches.values.filter(\.request.isStateless).map { ($0.request, $0.notices.end) }
@@ -55,7 +56,8 @@ actor Watches {
             throw Notices.tooMany
         }
         if watches.isEmpty { position = try await link.ask(Notices.method, [:])["last"] ?? .null }
-        // A question that is under way lacks the new addresses, and must not move the position past their changes.
+        // Stop any poll in flight. It does not include the new URIs, so it must not advance the position past their
+        // changes.
         polling?.cancel()
         await polling?.value
         if request.isStateless { await streams.send(notices.acknowledgement) }
@@ -71,14 +73,15 @@ actor Watches {
                 try await Task.sleep(for: Notices.interval)
                 result = try await link.ask(Notices.method, ["after": position, "uris": .strings(uris.sorted())])
             } catch {
-                // The position stays, so nothing is missed. The pause keeps a node that cannot start from being hammered.
+                // The position is unchanged, so no change is missed. The pause avoids rapid retries against a node that
+                // cannot start.
                 do { try await Task.sleep(for: .seconds(2)) } catch { break }
                 continue
             }
             position = result["last"] ?? position
             for uri in result["updated"]?.arrayValue?.compactMap(\.stringValue) ?? [] {
-                for (key, watch) in watches where watch.notices.uris.contains(uri) && watches[key] != nil {
-                    await streams.send(watch.notices.updated(uri))
+                for (key, entry) in watches where entry.notices.uris.contains(uri) && watches[key] != nil {
+                    await streams.send(entry.notices.updated(uri))
                 }
             }
         }

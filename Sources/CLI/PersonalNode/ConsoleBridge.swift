@@ -4,10 +4,11 @@ import JSON
 import NIOPosix
 import WebConsole
 
-/// Shows a browser a node that listens on a Unix socket only: it serves the console on loopback and passes its calls on.
+/// Gives a browser access to a node that listens only on a Unix socket. It serves the console on loopback and forwards
+/// the console's API calls.
 ///
-/// The socket is its owner's alone, while every user of the machine can reach loopback. So the bridge draws a secret, which
-/// stands in the address that it prints, and passes nothing on without it.
+/// Only its owner can use the socket, but every user of the machine can reach loopback. The bridge therefore generates
+/// a secret, includes it in the URL that it prints, and forwards no request without it.
 public struct ConsoleBridge: Sendable {
     private static let host = "127.0.0.1"
     private static let answerBytesMax = 64 << 20
@@ -20,8 +21,9 @@ public struct ConsoleBridge: Sendable {
     private let reach: @Sendable () async throws -> Endpoint
 
     /// - Parameters:
-    ///   - apiKey: what the node is shown in place of the bridge's secret; nil for an open node.
-    ///   - reach: says where the node is. It is called for each request, and may start a node that has ended.
+    ///   - apiKey: The key sent to the node in place of the bridge's secret, or nil if the node requires none.
+    ///   - resolveEndpoint: Returns the node's endpoint. It is called for each request and may restart a node that has
+    ///     exited.
     public init(apiKey: String?, reach: @escaping @Sendable () async throws -> Endpoint) {
         self.apiKey = apiKey
         self.reach = reach
@@ -29,8 +31,9 @@ public struct ConsoleBridge: Sendable {
 
     /// Listens until the task is cancelled.
     /// - Parameters:
-    ///   - port: 0 takes a free one.
-    ///   - ready: is told the address to open. The secret is in its fragment, which a browser sends to nobody.
+    ///   - port: The port to listen on, or 0 for any free port.
+    ///   - ready: Called with the URL to open. The secret is in the URL's fragment, which browsers never send to a
+    ///     server.
     /// - Throws: `HTTPServerError.cannotBind`.
     public func run(port: Int, ready: @escaping @Sendable (String) -> Void) async throws {
         try await HTTPServer(
@@ -44,13 +47,13 @@ public struct ConsoleBridge: Sendable {
         if let refusal = BrowserRule().refusal(of: request) { return Self.failure(403, refusal) }
         if let page = ConsolePage.respond(to: request) { return page }
         guard isSecret(request.headers["x-api-key"] ?? "") else {
-            return Self.failure(401, "open the whole address that 'mneme console' has printed")
+            return Self.failure(401, "open the complete URL that 'mneme console' printed, including its key")
         }
         guard !request.bodyExceedsLimit else {
             return Self.failure(413, "the body exceeds \(APIRequest.bodyBytesMax) bytes")
         }
         do { return try await passOn(request) } catch {
-            return Self.failure(502, "your node does not answer: \(error)")
+            return Self.failure(502, "your node is not responding: \(error)")
         }
     }
 
@@ -67,13 +70,13 @@ public struct ConsoleBridge: Sendable {
         let connection = KeptConnection(
             to: endpoint, security: nil, responseBytesMax: Self.answerBytesMax,
             on: MultiThreadedEventLoopGroup.singleton.next())
-        let answer = try await connection.exchange(bytes, timeoutMilliseconds: Self.timeoutMilliseconds)
+        let response = try await connection.exchange(bytes, timeoutMilliseconds: Self.timeoutMilliseconds)
         await connection.close()
-        let fields = Self.answerFields.compactMap { name in answer.header(name).map { (name, $0) } }
-        return APIResponse(status: answer.status, headers: APIHeaders(fields), body: answer.bodyBytes)
+        let fields = Self.answerFields.compactMap { name in response.header(name).map { (name, $0) } }
+        return APIResponse(status: response.status, headers: APIHeaders(fields), body: response.bodyBytes)
     }
 
-    /// Looks at every byte, so that the time does not tell how many were right.
+    /// Compares in constant time, so that timing does not reveal how many bytes matched.
     private func isSecret(_ text: String) -> Bool {
         text.utf8.count == secret.utf8.count && zip(text.utf8, secret.utf8).reduce(0) { $0 | ($1.0 ^ $1.1) } == 0
     }

@@ -3,10 +3,10 @@ import ClusterTools
 import Foundation
 import Posix
 
-/// The directory of a person's own node: its data, its socket, its lock and its log.
+/// The directory of a user's personal node, which holds its data, socket, lock and log.
 ///
-/// The socket is here and not in `$XDG_RUNTIME_DIR`, because MCP clients pass on little more than `$HOME`, and all of a
-/// person's agents have to compute the same address.
+/// The socket is here and not in `$XDG_RUNTIME_DIR`, because MCP clients pass on few variables other than `$HOME`, and
+/// all of a user's agents must compute the same socket path.
 public struct PersonalDirectory: Sendable {
     public static let socketName = "node.sock"
     private static let logBytesMax = 1 << 20
@@ -15,12 +15,14 @@ public struct PersonalDirectory: Sendable {
 
     public init(path: String) { self.path = path }
 
-    /// `$XDG_DATA_HOME/mneme`, else `~/.local/share/mneme`. A relative path is ignored, as the XDG specification says.
+    /// Returns the default directory: `$XDG_DATA_HOME/mneme`, or else `~/.local/share/mneme`. A relative
+    /// `$XDG_DATA_HOME` is ignored, as the XDG specification requires.
     public static func usual(_ environment: [String: String]) -> PersonalDirectory {
         let data = environment["XDG_DATA_HOME"].flatMap { $0.hasPrefix("/") ? $0 : nil }
         return PersonalDirectory(path: (data ?? home(environment) + "/.local/share") + "/mneme")
     }
 
+    /// Returns `$HOME` if it is an absolute path, and otherwise the home directory that the system reports.
     public static func home(_ environment: [String: String]) -> String {
         environment["HOME"].flatMap { $0.hasPrefix("/") ? $0 : nil } ?? NSHomeDirectory()
     }
@@ -28,8 +30,8 @@ public struct PersonalDirectory: Sendable {
     public var logPath: String { path + "/node.log" }
     public var endpoint: Endpoint { Endpoint(socketPath: path + "/" + Self.socketName) }
 
-    /// Makes the directory if it is missing, and closes it to others.
-    /// - Throws: when it is somebody else's. Under `sudo` that keeps root from leaving files that the person cannot open.
+    /// Creates the directory if it is missing, and makes it accessible only to its owner.
+    /// - Throws: If another user owns it. Under `sudo`, this stops root from leaving files that the user cannot open.
     package func prepare() throws(ToolError) {
         try ForeignHome.check(creating: path)
         var status = stat()
@@ -45,21 +47,25 @@ public struct PersonalDirectory: Sendable {
         guard status.st_uid == geteuid() else {
             throw ToolError("\(path) belongs to user \(status.st_uid); set XDG_DATA_HOME to a directory of your own")
         }
-        if status.st_mode & 0o077 != 0, chmod(path, 0o700) != 0 { throw ToolError("protect \(path)", errno: errno) }
+        if status.st_mode & 0o077 != 0, chmod(path, 0o700) != 0 {
+            throw ToolError("restrict access to \(path)", errno: errno)
+        }
         guard access(path + "/data", F_OK) != 0 else { return }
-        let mark = open(apartMarkPath, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
-        guard mark >= 0 else { throw ToolError("create \(apartMarkPath)", errno: errno) }
-        close(mark)
+        let marker = open(apartMarkPath, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
+        guard marker >= 0 else { throw ToolError("create \(apartMarkPath)", errno: errno) }
+        close(marker)
     }
 
-    /// Builds that give each database of `ai-memory` a store of its own leave this file before they found a store.
+    /// A marker file, created before the store by builds that give each `ai-memory` database its own store.
     private var apartMarkPath: String { path + "/databases-apart" }
 
-    /// Whether this store was founded by a build whose `ai-memory mcp` kept the memories of every database here.
+    /// Whether this store was created by an older build whose `ai-memory mcp` stored the memories of all databases
+    /// here.
     package var mayHoldDatabases: Bool { access(path + "/data", F_OK) == 0 && access(apartMarkPath, F_OK) != 0 }
 
-    /// Takes the lock that a node holds for as long as it lives.
-    /// - Returns: its descriptor, which the caller closes; nil when a node is there, is starting or is ending.
+    /// Tries to take the lock that a node holds for its whole lifetime.
+    /// - Returns: The lock's descriptor, which the caller must close, or nil if a node is running, starting or
+    ///   stopping.
     package func lock() throws(ToolError) -> Int32? {
         let descriptor = open(path + "/node.lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw ToolError("open \(path)/node.lock", errno: errno) }
@@ -70,13 +76,14 @@ public struct PersonalDirectory: Sendable {
         return nil
     }
 
-    /// Keeps one older log. The lock must be held.
+    /// Rotates the log if it is too large, keeping one previous file. The caller must hold the lock.
     func rotateLog() {
         var status = stat()
         if stat(logPath, &status) == 0, status.st_size > Self.logBytesMax { rename(logPath, logPath + ".1") }
     }
 
-    /// The newest build that has used this directory. Older ones start that, because they may not be able to read its data.
+    /// The newest build that has used this directory. Older builds start that executable instead of their own, because
+    /// they may not be able to read its data.
     var newestBuild: PersonalNode.Build? {
         let text = String(decoding: FileManager.default.contents(atPath: path + "/build") ?? Data(), as: UTF8.self)
         let parts = text.split(separator: " ", maxSplits: 1)

@@ -5,14 +5,15 @@ import JSON
 import NIOPosix
 import Posix
 
-/// Finds a person's own node, or starts it in the background.
+/// Finds the user's personal node, or starts it in the background.
 ///
-/// One lock decides who starts it. The winner hands that very lock to the node as its standard input, so it is never free
-/// in between, and the kernel frees it however the node ends. There is no file with a pid, and a socket is removed only by
-/// the holder of the lock.
+/// A file lock decides which process starts the node. That process passes the locked descriptor to the node as its
+/// standard input, so the lock is never free in between, and the kernel releases it however the node exits. There is no
+/// PID file, and only the lock holder removes a socket.
 public struct PersonalNode: Sendable {
+    /// An executable that can run the node, and its generation number.
     public struct Build: Sendable {
-        /// A node gives way to a build of a higher generation, and never to one that is only different.
+        /// A running node is replaced only by a build with a higher generation, never by one that merely differs.
         public var generation: Int
         public var executable: String
 
@@ -22,7 +23,7 @@ public struct PersonalNode: Sendable {
         }
     }
 
-    /// What a running node says of itself. All builds keep this route and these fields.
+    /// The generation and process ID that a running node reports. All builds must keep this route and these fields.
     public struct Report: Sendable {
         public var generation: Int
         public var processID: Int
@@ -30,7 +31,8 @@ public struct PersonalNode: Sendable {
 
     private static let route = "/personal"
     private static let pause = Duration.milliseconds(10)
-    /// A node that is killed while it starts is started again, but one that always crashes is not.
+    /// The maximum number of start attempts. A node that is killed during startup is retried, but one that always
+    /// crashes is not retried forever.
     private static let startsMax = 3
 
     public let directory: PersonalDirectory
@@ -41,18 +43,19 @@ public struct PersonalNode: Sendable {
         self.build = build
     }
 
-    /// The node of another directory, started from the same build.
+    /// Returns the node of another directory, started from the same build.
     public func sibling(in directory: PersonalDirectory) -> PersonalNode { PersonalNode(directory, build: build) }
 
-    /// Returns when a node answers at `directory.endpoint`.
-    /// - Throws: at once when the directory cannot be used or the node refuses to start, else at the deadline.
+    /// Starts the node, or replaces an older build, if necessary, and returns once a node responds at
+    /// `directory.endpoint`.
+    /// - Throws: Immediately if the directory is unusable or the node refuses to start, and otherwise at the deadline.
     public func reach(until deadline: ContinuousClock.Instant) async throws(ToolError) {
         try directory.prepare()
         var started = [ChildProcess]()
         var hasReplaced = false
         while true {
             if let report = await ask("GET", until: deadline) {
-                // It is asked only once, so that two builds can never take turns for ever.
+                // Replace the node at most once, so that two builds cannot keep replacing each other.
                 guard report.generation < build.generation, !hasReplaced else { return }
                 try directory.note(build)
                 hasReplaced = true
@@ -61,18 +64,19 @@ public struct PersonalNode: Sendable {
                 defer { close(lock) }
                 var newer = directory.newestBuild.flatMap { $0.generation > build.generation ? $0.executable : nil }
                 if newer != nil, started.count == 1, started[0].exit?.isRefusal == true {
-                    // That path may hold an older build by now. This one refuses by itself what it cannot read.
+                    // That path may now hold an older build, so try this build. It refuses to start on data that it
+                    // cannot read.
                     newer = nil
                 } else if let exit = started.last?.exit, exit.isRefusal || started.count == Self.startsMax {
-                    throw ToolError("the node in \(directory.path) ended with \(exit): \(lastWords)")
+                    throw ToolError("the node in \(directory.path) exited with \(exit): \(lastWords)")
                 }
                 started.append(try start(newer, holding: lock))
             }
-            try await wait(until: deadline, "does not answer")
+            try await wait(until: deadline, "is not responding")
         }
     }
 
-    /// nil when no node runs.
+    /// Returns the running node's report, or nil if no node is running. It never starts a node.
     public func report(until deadline: ContinuousClock.Instant) async throws(ToolError) -> Report? {
         guard FileManager.default.fileExists(atPath: directory.path) else { return nil }
         try directory.prepare()
@@ -82,36 +86,37 @@ public struct PersonalNode: Sendable {
                 close(lock)
                 return nil
             }
-            try await wait(until: deadline, "does not answer")
+            try await wait(until: deadline, "is not responding")
         }
     }
 
-    /// Has the node finish its requests, and waits until it has ended. An agent's next call starts another.
+    /// Stops the node gracefully and waits until it has exited. An agent's next call starts a new one.
     public func stop(until deadline: ContinuousClock.Instant) async throws(ToolError) {
         guard let first = try await report(until: deadline) else { return }
         repeat {
             _ = await ask("DELETE", until: deadline)
-            try await wait(until: deadline, "does not stop")
+            try await wait(until: deadline, "did not stop in time")
         } while try await report(until: deadline)?.processID == first.processID
     }
 
     private func start(_ newer: String?, holding lock: Int32) throws(ToolError) -> ChildProcess {
-        // On a full disk the memories can still be read.
+        // A failure to record the build is not fatal, so that memories remain readable on a full disk.
         do { try directory.note(build) } catch { Console.error(block: "mneme: \(error)") }
         directory.rotateLog()
-        // An agent can outlive the file that it was started from.
+        // The executable that started this process may have been deleted since.
         let own = access(build.executable, X_OK) == 0 ? build.executable : "/proc/self/exe"
         return try ChildProcess(
             executable: newer ?? own, arguments: ["personal", "run", directory.path], outputPath: directory.logPath,
             input: lock)
     }
 
-    /// Whatever keeps the answer away, the lock tells whether there is a node.
+    /// Sends a request to the node's control route. Returns nil on any failure; callers use the lock to find out
+    /// whether a node exists.
     private func ask(_ method: String, until deadline: ContinuousClock.Instant) async -> Report? {
         do {
-            let facts = try JSONValue.parse(
+            let fields = try JSONValue.parse(
                 await Self.exchange(method, Self.route, directory.endpoint, within: deadline - .now).bodyBytes)
-            guard let generation = facts["generation"]?.integerValue, let id = facts["pid"]?.integerValue else {
+            guard let generation = fields["generation"]?.integerValue, let id = fields["pid"]?.integerValue else {
                 return nil
             }
             return Report(generation: generation, processID: id)
@@ -120,10 +125,13 @@ public struct PersonalNode: Sendable {
         }
     }
 
-    private func wait(until deadline: ContinuousClock.Instant, _ trouble: String) async throws(ToolError) {
+    private func wait(until deadline: ContinuousClock.Instant, _ symptom: String) async throws(ToolError) {
         guard ContinuousClock.now < deadline else {
             throw ToolError(
-                "the node that holds \(directory.path)/node.lock \(trouble): it is still starting, is suspended, runs on "
+                """
+                the node that holds \(directory.path)/node.lock \(symptom): it is still starting, is suspended, runs \
+                on 
+                """
                     + "another machine, or a sandbox hides its socket; see \(directory.logPath)")
         }
         do { try await Task.sleep(for: Self.pause) } catch { throw ToolError("cancelled") }
@@ -131,7 +139,7 @@ public struct PersonalNode: Sendable {
 
     private var lastWords: String {
         let log = FileManager.default.contents(atPath: directory.logPath) ?? Data()
-        let line = String(decoding: log.suffix(2_048), as: UTF8.self).split(separator: "\n").last ?? "it wrote nothing"
+        let line = String(decoding: log.suffix(2_048), as: UTF8.self).split(separator: "\n").last ?? "its log is empty"
         return "\(line) (see \(directory.logPath))"
     }
 }
@@ -141,8 +149,8 @@ extension ChildExit {
 }
 
 extension PersonalNode {
-    /// Whether commands without endpoints belong to the server at `endpoint`. One that is slow or speaks TLS still counts,
-    /// because writing to another store would be worse than an error.
+    /// Returns whether a server at `endpoint` should receive the commands that specify no endpoints. A server that is
+    /// slow or uses TLS still counts, because writing to a different store would be worse than an error.
     public static func isServed(at endpoint: Endpoint) async -> Bool {
         do {
             let response = try await exchange("GET", "/api/v1/health", endpoint, within: .milliseconds(500))

@@ -1,7 +1,7 @@
 import Foundation
 
-/// The program behind `bench/ann/run` and `bench/embedding/run`: makes vectors of texts, and answers the `compare` of
-/// each for our index or our embedder.
+/// The program behind `bench/ann/run` and `bench/embedding/run`. It embeds texts, and runs Mneme's index or embedder
+/// for the `compare` script of each benchmark.
 ///
 ///     ann-bench embed MODEL-DIRECTORY TEXTS OUTPUT [COUNT]
 ///     ann-bench index VECTORS DIMENSION COUNT QUERIES [LINKS CONSTRUCTION-BREADTH]
@@ -32,7 +32,7 @@ struct AnnBench {
         """
 }
 
-/// What went wrong, in words.
+/// An error that consists only of a message.
 struct BenchFailure: Error, CustomStringConvertible {
     let description: String
     init(_ description: String) { self.description = description }
@@ -49,7 +49,7 @@ func seconds(since started: ContinuousClock.Instant) -> Double {
     return Double(duration.components.seconds) + Double(duration.components.attoseconds) / 1e18
 }
 
-/// Of all threads of this process: it is for work in one of them while nothing else runs.
+/// Measures the CPU time of all threads in the process, so nothing else should run during `work`.
 func processorSeconds(of work: () throws -> Void) rethrows -> Double {
     let started = clock()
     try work()

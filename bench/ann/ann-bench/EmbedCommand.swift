@@ -1,14 +1,15 @@
 import Embedding
 import Foundation
 
-/// Embeds the lines of a file with the product's embedder: little-endian single precision, one vector after another.
+/// Embeds each line of a file with Mneme's embedder, and writes the vectors consecutively as little-endian 32-bit
+/// floats.
 ///
-/// It goes on where an earlier run ended, be it complete with fewer texts or broken off: what is there is kept if its
-/// first and its last vector are, bit for bit, what their texts give now. This keeps vectors of different models or
-/// texts from being mixed. The output gets its final name when it is complete.
+/// It resumes an earlier run that was interrupted or had fewer texts. Existing output is kept only if its first and
+/// last vectors match, bit for bit, what their texts produce now. This prevents mixing vectors from different models or
+/// texts. The output file gets its final name when it is complete.
 struct EmbedCommand {
     private static let blockTexts = 64
-    /// One progress line, and one write.
+    /// The number of blocks between progress lines and writes.
     private static let roundBlocks = 32
 
     private let modelDirectory: String
@@ -23,7 +24,7 @@ struct EmbedCommand {
         textsPath = words[1]
         outputPath = words[2]
         countWanted = words.count == 4 ? Int(words[3]) : nil
-        if words.count == 4 && countWanted == nil { throw BenchFailure("COUNT is a number, not \(words[3])") }
+        if words.count == 4 && countWanted == nil { throw BenchFailure("COUNT must be a number (got \(words[3]))") }
     }
 
     func run() async throws {
@@ -49,7 +50,7 @@ struct EmbedCommand {
         try files.moveItem(atPath: partialPath, toPath: outputPath)
     }
 
-    /// How many vectors at the beginning of a file belong to these texts.
+    /// Returns how many vectors at the start of a file match these texts and can be reused.
     private func keptCount(_ path: String, _ texts: [String], _ embedder: TextEmbedder) throws -> Int {
         let file = try VectorFile(path: path, dimension: embedder.dimension)
         let last = min(file.count, texts.count) - 1
@@ -72,24 +73,24 @@ struct EmbedCommand {
             }
             done = next
             let rate = Double(done - kept) / seconds(since: started)
-            print("embed: \(done) of \(texts.count) texts, \(Int(rate)) a second (\(embedder.kernelName))")
+            print("embed: \(done) of \(texts.count) texts, \(Int(rate)) per second (\(embedder.kernelName))")
             fflush(nil)
         }
         try output.synchronize()
         try output.close()
     }
 
-    /// On every core, in the order of the texts.
+    /// Embeds the texts on all cores and returns the blocks of vectors in text order.
     private func embed(_ texts: ArraySlice<String>, _ embedder: TextEmbedder) async -> [[[Float]]] {
         await withTaskGroup(of: (Int, [[Float]]).self) { group in
             var blocks: [[[Float]]] = []
             for first in stride(from: texts.startIndex, to: texts.endIndex, by: Self.blockTexts) {
                 let block = Array(texts[first..<min(first + Self.blockTexts, texts.endIndex)])
-                let place = blocks.count
+                let index = blocks.count
                 blocks.append([])
-                group.addTask { (place, embedder.embed(block)) }
+                group.addTask { (index, embedder.embed(block)) }
             }
-            for await (place, vectors) in group { blocks[place] = vectors }
+            for await (index, vectors) in group { blocks[index] = vectors }
             return blocks
         }
     }

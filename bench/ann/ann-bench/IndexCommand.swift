@@ -1,8 +1,8 @@
 import Foundation
 import VectorIndex
 
-/// The index's side of `bench/ann/compare`: builds and searches on command, one line in, one line out, so that the
-/// script can let the libraries take turns within one run.
+/// Runs Mneme's index for `bench/ann/compare`. It reads one command per line and prints one response line, so that the
+/// script can interleave the libraries within one run.
 ///
 ///     build                               -> built CPU-SECONDS BYTES-PER-VECTOR BYTES-WITHOUT-FLOATS GRAPH-HASH
 ///     allow FILE                          -> allowed COUNT      (one byte per vector, 0 or 1)
@@ -12,8 +12,8 @@ import VectorIndex
 ///     save FILE / load FILE               -> saved SECONDS / loaded SECONDS
 ///     mixed COUNT                         -> see `MixedLoad`
 ///
-/// The first vectors of the file are put into the index, the ones after them are the queries. The command must print
-/// nothing but answers.
+/// The first vectors in the file are indexed, and the ones after them are the queries. The command must print nothing
+/// but responses.
 struct IndexCommand {
     private let vectors: [[Float]]
     private let queries: [[Float]]
@@ -33,7 +33,9 @@ struct IndexCommand {
             parameters.constructionBreadth = numbers[4]
         }
         let file = try VectorFile(path: words[0], dimension: numbers[0])
-        guard file.count >= numbers[1] + numbers[2] else { throw BenchFailure("only \(file.count) vectors") }
+        guard file.count >= numbers[1] + numbers[2] else {
+            throw BenchFailure("the file has only \(file.count) vectors")
+        }
         vectors = (0..<numbers[1]).map(file.vector)
         queries = (numbers[1]..<numbers[1] + numbers[2]).map(file.vector)
         index = try VectorIndex(parameters: parameters)
@@ -58,7 +60,9 @@ struct IndexCommand {
             return "allowed \(allowed.count)"
         case ("search", 6):
             let numbers = words[1...4].compactMap { Int($0) }
-            guard numbers.count == 4, numbers[3] <= queries.count else { throw BenchFailure("search cannot do that") }
+            guard numbers.count == 4, numbers[3] <= queries.count else {
+                throw BenchFailure("invalid arguments for search")
+            }
             let filter = numbers[2] == 1 ? allowed : nil
             return try search(queries[..<numbers[3]], breadth: numbers[0], count: numbers[1], filter, words[5])
         case ("save", 2):
@@ -67,7 +71,9 @@ struct IndexCommand {
             let parameters = index.parameters
             return "loaded \(try seconds { index = try VectorIndexFile.open(words[1], parameters: parameters).index })"
         case ("mixed", 2):
-            guard let count = Int(words[1]), count <= vectors.count else { throw BenchFailure("no such number") }
+            guard let count = Int(words[1]), count <= vectors.count else {
+                throw BenchFailure("invalid COUNT for mixed")
+            }
             return try MixedLoad(index: index, extra: Array(vectors[..<count]), queries: queries).run()
         default:
             throw BenchFailure("no such command: \(words.joined(separator: " "))")

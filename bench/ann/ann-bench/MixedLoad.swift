@@ -1,13 +1,15 @@
 import Dispatch
 import VectorIndex
 
-/// Searches alone, and then while two other threads append vectors and link them: what writing costs a reader.
+/// Measures how much writes slow down searches: it searches first alone, and then while two other threads append and
+/// link vectors.
 ///
 ///     mixed ALONE-P50 ALONE-P99 MIXED-P50 MIXED-P99 COUNT      (microseconds)
 ///
-/// The threads have ended when it returns. Appends are paced; otherwise it would only measure an overloaded machine.
+/// The threads have finished when `run` returns. Appends are rate-limited, because otherwise this would only measure an
+/// overloaded machine.
 struct MixedLoad {
-    /// Ten a millisecond: more than anybody embeds.
+    /// Ten vectors per millisecond, which is faster than any embedder produces them.
     private static let appendedAtOnce = 10
     private static let aloneCount = 20_000
 
@@ -29,9 +31,10 @@ struct MixedLoad {
         return "mixed \(figures.joined(separator: " ")) \(extra.count)"
     }
 
-    /// A few at each tick of a timer.
+    /// Appends a few vectors on each tick of a 1 ms timer.
     private func append(signalling arrived: DispatchSemaphore, _ done: DispatchGroup) {
-        let (index, extra) = (index, extra)
+        let index = index
+        let extra = extra
         let first = index.slotCount
         let timer = DispatchSource.makeTimerSource(queue: DispatchQueue(label: "append"))
         done.enter()
@@ -59,16 +62,16 @@ struct MixedLoad {
     }
 
     private static func orStop(_ work: () throws -> Void) {
-        do { try work() } catch { fatalError("a load that should always succeed: \(error)") }
+        do { try work() } catch { fatalError("the background load failed unexpectedly: \(error)") }
     }
 
-    /// Sorted.
-    private func latencies(while goesOn: (Int) -> Bool) throws -> [Double] {
+    /// Searches until `shouldContinue` returns false, and returns the latencies in ascending order.
+    private func latencies(while shouldContinue: (Int) -> Bool) throws -> [Double] {
         var spent: [Double] = []
         repeat {
             let query = queries[spent.count % queries.count]
             spent.append(try seconds { _ = try index.search(query, count: 10, breadth: 64) })
-        } while goesOn(spent.count)
+        } while shouldContinue(spent.count)
         return spent.sorted()
     }
 }

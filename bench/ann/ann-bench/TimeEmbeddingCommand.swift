@@ -1,13 +1,13 @@
 import Embedding
 import Foundation
 
-/// The embedder's side of `bench/embedding/compare`: embeds on command, one line in, one line out, so that the script
-/// can let the libraries take turns within one run.
+/// Runs Mneme's embedder for `bench/embedding/compare`. It reads one request per line and prints one response line, so
+/// that the script can interleave the libraries within one run.
 ///
 ///     ["TEXT", ...]   ->   {"kernels": "AVX2, 8 bits", "milliseconds": [...], "vectors": [[...], ...]}
 ///
-/// The texts of a line are embedded one by one, in one thread; a time is that of the processor for one text. The
-/// command must print nothing but answers, and do no I/O between two texts of a line.
+/// The texts of a line are embedded one at a time on one thread, and each reported time is the CPU time for one text.
+/// The command must print nothing but responses, and must do no I/O between two texts of a line.
 struct TimeEmbeddingCommand {
     private struct Answer: Encodable {
         let kernels: String
@@ -31,13 +31,13 @@ struct TimeEmbeddingCommand {
     }
 
     private func answer(_ texts: [String]) -> Answer {
-        var answer = Answer(kernels: embedder.kernelName)
+        var response = Answer(kernels: embedder.kernelName)
         for text in texts {
             var vector: [Float] = []
             let spent = processorSeconds { vector = embedder.embed(text) }
-            answer.milliseconds.append(spent * 1_000)
-            answer.vectors.append(vector)
+            response.milliseconds.append(spent * 1_000)
+            response.vectors.append(vector)
         }
-        return answer
+        return response
     }
 }

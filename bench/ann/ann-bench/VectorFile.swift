@@ -1,15 +1,13 @@
 import Foundation
 
-/// A mapped file of little-endian single-precision vectors.
-///
-/// The mapping is read-only.
+/// A read-only, memory-mapped file of little-endian single-precision vectors.
 struct VectorFile {
     let dimension: Int
     let count: Int
     private let data: Data
 
     init(path: String, dimension: Int) throws {
-        guard dimension > 0 else { throw BenchFailure("a dimension of \(dimension)") }
+        guard dimension > 0 else { throw BenchFailure("the dimension must be positive (got \(dimension))") }
         data = try Data(contentsOf: URL(fileURLWithPath: path), options: .alwaysMapped)
         self.dimension = dimension
         count = data.count / (dimension * MemoryLayout<Float>.stride)
@@ -19,9 +17,9 @@ struct VectorFile {
         data.withUnsafeBytes { bytes in
             let first = row * dimension * MemoryLayout<Float>.stride
             return (0..<dimension).map { component in
-                let place = first + component * MemoryLayout<Float>.stride
+                let offset = first + component * MemoryLayout<Float>.stride
                 return Float(
-                    bitPattern: UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: place, as: UInt32.self)))
+                    bitPattern: UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: UInt32.self)))
             }
         }
     }

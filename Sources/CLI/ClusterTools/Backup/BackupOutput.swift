@@ -2,24 +2,26 @@ import BackupFormat
 import Foundation
 import Posix
 
-/// Where the bytes of a backup go: to standard output, or to a file that gets its name only when it is whole and durable.
+/// Writes a backup to standard output, or to a temporary file that gets its final name only once it is complete and
+/// synced.
 struct BackupOutput {
     private enum Place {
         case standardOutput
         case file(String)
-        /// The file is named after the backup.
+        /// A directory in which the file name is generated from the backup's manifest.
         case directory(String)
     }
 
     private let place: Place
     private let mayReplace: Bool
     private let descriptor: Int32
-    /// The hidden file that is written; nil for standard output.
+    /// The path of the hidden temporary file, or nil for standard output.
     private let partialPath: String?
     private(set) var writtenBytes = 0
 
-    /// Makes sure that `path` can be written, before any node is asked to work. Call `close` in the end.
-    /// - Parameter path: a file, a directory, or `-`.
+    /// Opens the output, so that an unwritable `path` is reported before any node starts a backup. The caller must call
+    /// `close`.
+    /// - Parameter path: A file, a directory, or `-`.
     init(path: String, mayReplace: Bool) throws(ToolError) {
         self.mayReplace = mayReplace
         place = try Self.place(path, mayReplace: mayReplace)
@@ -32,7 +34,7 @@ struct BackupOutput {
         case .file(let file): directory = Self.directory(of: file)
         case .directory(let named): directory = named
         }
-        // Only its owner may read what `mkstemp` makes.
+        // `mkstemp` creates a file that only its owner can read.
         var template = Array("\(directory)/.mneme-backup-partial-XXXXXX".utf8CString)
         descriptor = mkstemp(&template)
         guard descriptor >= 0 else { throw ToolError("create a file in \(directory)", errno: errno) }
@@ -61,7 +63,7 @@ struct BackupOutput {
     }
 
     private static func taken(_ path: String) -> ToolError {
-        ToolError("\(path) exists already; name another file or a directory, or replace it with --force")
+        ToolError("\(path) already exists; choose another file or a directory, or replace it with --force")
     }
 
     private static func directory(of path: String) -> String {
@@ -69,7 +71,7 @@ struct BackupOutput {
         return slash == path.startIndex ? "/" : String(path[..<slash])
     }
 
-    /// The place as messages name it.
+    /// The destination as it appears in messages.
     private var name: String {
         switch place {
         case .standardOutput: "standard output"
@@ -77,15 +79,19 @@ struct BackupOutput {
         }
     }
 
-    /// Refuses at the start what would fill the disk. A file system that does not tell is taken to be large.
+    /// Throws if the backup would not fit on the disk. The check is skipped if the file system does not report its
+    /// size.
     func requireRoom(bytes: Int) throws(ToolError) {
-        var facts = statvfs()
-        guard partialPath != nil, fstatvfs(descriptor, &facts) == 0, facts.f_blocks > 0 else { return }
-        let free = Int(clamping: facts.f_bavail) * Int(clamping: facts.f_frsize)
+        var info = statvfs()
+        guard partialPath != nil, fstatvfs(descriptor, &info) == 0, info.f_blocks > 0 else { return }
+        let free = Int(clamping: info.f_bavail) * Int(clamping: info.f_frsize)
         guard free < bytes else { return }
         throw ToolError(
-            "the backup has \(ProgressEstimate.text(bytes: bytes)), and the disk of \(name) has "
-                + "\(ProgressEstimate.text(bytes: free)) free; make room or name another place")
+            """
+            the backup needs \(ProgressEstimate.text(bytes: bytes)), but the disk of \(name) has only \
+            \(ProgressEstimate.text(bytes: free)) free; free some space or choose another path
+            """
+        )
     }
 
     mutating func write(_ bytes: [UInt8]) throws(ToolError) {
@@ -93,8 +99,8 @@ struct BackupOutput {
         writtenBytes += bytes.count
     }
 
-    /// Drops what was written.
-    /// - Returns: false when that has left this process for good.
+    /// Discards everything written so far, so that the download can restart.
+    /// - Returns: False if bytes were already written to standard output, where they cannot be taken back.
     mutating func beginAnew() throws(ToolError) -> Bool {
         guard partialPath != nil else { return writtenBytes == 0 }
         guard ftruncate(descriptor, 0) == 0, lseek(descriptor, 0, SEEK_SET) == 0 else {
@@ -104,10 +110,10 @@ struct BackupOutput {
         return true
     }
 
-    /// Makes the file durable, and only then gives it its name.
-    /// - Returns: that name; nil for standard output.
+    /// Syncs the file and then gives it its final name.
+    /// - Returns: The final path, or nil for standard output.
     func commit(_ manifest: BackupManifest) throws(ToolError) -> String? {
-        // Pipes cannot be synced, but a file that standard output leads to can.
+        // A pipe cannot be synced (EINVAL), but standard output can be if it is redirected to a file.
         guard fsync(descriptor) == 0 || (partialPath == nil && errno == EINVAL) else {
             throw ToolError("write \(name)", errno: errno)
         }
@@ -116,16 +122,17 @@ struct BackupOutput {
         if case .directory = place { path = try freeName(for: manifest) }
         try move(partialPath, to: path)
         let directory = open(Self.directory(of: path), O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        // A directory that may be written but not read cannot be synced.
+        // A directory with write permission but no read permission cannot be opened, so it cannot be synced.
         guard directory >= 0 else { return path }
         defer { _ = Foundation.close(directory) }
         guard fsync(directory) == 0 || errno == EINVAL else {
-            throw ToolError("sync the name of \(path)", errno: errno)
+            throw ToolError("sync the directory entry of \(path)", errno: errno)
         }
         return path
     }
 
-    /// The names of one cluster's backups sort by time, also across restores, after which indexes begin lower.
+    /// Returns an unused path for the backup. The name holds the creation time, so a cluster's backups sort
+    /// chronologically. A log index would not sort that way, because indexes restart lower after a restore.
     private func freeName(for manifest: BackupManifest) throws(ToolError) -> String {
         let time = manifest.createdAt.prefix(19).filter { $0 != "-" && $0 != ":" }
         let cluster = String(manifest.clusterName.map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "-" })
@@ -135,7 +142,8 @@ struct BackupOutput {
         return free
     }
 
-    /// Unlike a rename, a link never replaces a file that has appeared meanwhile. Some file systems have no links.
+    /// Gives the temporary file its final name. Unless `mayReplace` is set, it uses a hard link, which unlike a rename
+    /// never replaces a file created in the meantime. It falls back to a rename on file systems without hard links.
     private func move(_ partialPath: String, to path: String) throws(ToolError) {
         if !mayReplace {
             if link(partialPath, path) == 0 { return }
@@ -144,7 +152,7 @@ struct BackupOutput {
         guard rename(partialPath, path) == 0 else { throw ToolError("create \(path)", errno: errno) }
     }
 
-    /// Removes the hidden name, and with it all of a backup that was not committed.
+    /// Unlinks the temporary file, which deletes the data unless the backup was committed.
     func removePartial() { if let partialPath { unlink(partialPath) } }
 
     func close() {

@@ -2,19 +2,19 @@ import Client
 import ClusterTools
 import Posix
 
-/// A cluster that is changed under load, step by step: other members, or another build.
+/// Changes a cluster's membership or version step by step while it is under load.
 ///
-/// The drill runs real processes and always removes them and their directories. It fails if a read was wrong or failed,
-/// or if an acknowledged write was lost or duplicated.
+/// The drill runs real processes and always cleans up the processes and their directories. It fails if a read failed or
+/// returned a wrong value, or if an acknowledged write was lost or duplicated.
 struct ChangeDrill: Sendable {
-    /// What distinguishes one drill from another.
+    /// The cluster size, executable and steps of one particular drill.
     struct Plan: Sendable {
-        /// Names the directory, the cluster and the memories.
+        /// Used in the names of the directory, the cluster and the memories.
         var name: String
         var founders: Int
-        /// Nodes that are prepared, to be started by a step.
+        /// The number of extra nodes that steps can start later.
         var joiners: Int
-        /// What the founders run first.
+        /// The executable that the initial members start with.
         var executable: String
         var play: @Sendable (ChangeStage, _ ended: (ChangeDrillReport.Step) -> Void) async throws(ToolError) -> Void
     }
@@ -28,7 +28,8 @@ struct ChangeDrill: Sendable {
         self.options = options
     }
 
-    /// - Returns: the exit code: 0 no violation, 1 any, 128 + signal when interrupted.
+    /// - Returns: The exit code: 0 on success, 1 on any violation or error, or 128 plus the signal number if
+    ///   interrupted.
     func run() async -> Int32 {
         let directory: TemporaryDirectory
         let cluster: LocalCluster
@@ -58,7 +59,7 @@ struct ChangeDrill: Sendable {
 
     private struct Outcome: Sendable {
         var report = ChangeDrillReport()
-        /// Why it ended early.
+        /// The error that ended the drill early, if any.
         var failure: String?
     }
 
@@ -70,20 +71,20 @@ struct ChangeDrill: Sendable {
         let ledger = WriteLedger()
         do throws(ToolError) {
             try cluster.startAll()
-            let founders = ClusterWatcher(endpoints: cluster.layout.founders.map(\.endpoint))
-            _ = try await founders.wait(
-                for: "all founders up with a leader", within: .seconds(30), abort: { cluster.deaths().first },
+            let poller = ClusterWatcher(endpoints: cluster.layout.founders.map(\.endpoint))
+            _ = try await poller.wait(
+                for: "all initial members up with a leader", within: .seconds(30), abort: { cluster.deaths().first },
                 until: ClusterWatcher.isWhole)
         } catch {
             outcome.failure = error.description
             return outcome
         }
-        let stage = ChangeStage(
+        let context = ChangeStage(
             cluster: cluster, nodes: nodes, ledger: ledger, register: register, writesPerStep: options.writesPerStep)
         let stop = StopFlag()
         async let load: Void = run(cluster, nodes, ledger, register, stop)
         do throws(ToolError) {
-            try await plan.play(stage) { step in
+            try await plan.play(context) { step in
                 outcome.report.steps.append(step)
                 guard !options.printsJSON else { return }
                 if outcome.report.steps.count == 1 { console.line(ChangeDrillReport.header) }
@@ -114,14 +115,15 @@ struct ChangeDrill: Sendable {
         }
     }
 
-    /// Everything acknowledged is on every node that is left, once.
+    /// Checks that every acknowledged write was applied exactly once on each remaining node.
     private func verify(_ cluster: LocalCluster, _ nodes: NodeRota, _ ledger: WriteLedger) async -> [String] {
         let endpoints = nodes.current.map { cluster.layout.members[$0].endpoint }
         let report = await ClusterVerifier(endpoints).verify(
             acknowledged: ledger.acknowledged, unacknowledgedTitles: ledger.unacknowledgedTitles)
         var violations = report.violations.map(\.description)
         if ledger.acknowledged.contains(where: { $0.entityTag == nil }) {
-            violations.append("BLIND: an acknowledgement named no version, so doubled writes would not be seen")
+            violations.append(
+                "BLIND: an acknowledgement carried no version, so duplicated writes could not be detected")
         }
         return violations
     }

@@ -1,8 +1,8 @@
-/// How hard a drill that changes a cluster loads it, and what it prints.
+/// Load and output options for the membership and upgrade drills.
 public struct ChangeDrillOptions: Hashable, Sendable {
     public var writers: Int
     public var readers: Int
-    /// Acknowledged between two steps.
+    /// The number of writes that must be acknowledged between two steps.
     public var writesPerStep: Int
     public var printsJSON: Bool
     public var keepsDirectory: Bool

@@ -1,16 +1,17 @@
 import JSON
 
-/// What a drill that changes a cluster under load saw, step by step.
+/// The measurements of each step of a membership or upgrade drill, and the violations found.
 ///
 /// A single violation fails the drill.
 public struct ChangeDrillReport: Hashable, Sendable {
+    /// The duration, resulting membership and client traffic of one step.
     public struct Step: Hashable, Sendable {
         public var name: String
         /// The time from the request or signal until the cluster reached the wanted state.
         public var milliseconds: Int64
         public var leaderID: UInt64
         public var voters: [UInt64]
-        /// Acknowledged and answered during the step, and the longest of each.
+        /// The numbers of writes acknowledged and reads completed during the step, and the highest latency of each.
         public var writes: Int
         public var reads: Int
         public var longestWriteMilliseconds: Int64
@@ -29,9 +30,10 @@ public struct ChangeDrillReport: Hashable, Sendable {
         ("STEP", -34), ("TOOK", 9), ("LEADER", 7), ("VOTERS", -18), ("WRITES", 7), ("READS", 7), ("LONGEST WRITE", 14),
         ("LONGEST READ", 13),
     ]
-    /// Fixed widths: lines appear one by one, as the steps end.
+    /// The table header. Columns have fixed widths because each row is printed as soon as its step ends.
     public static var header: String { line(columns.map(\.0)) }
 
+    /// Formats one step as a table row that aligns with `header`.
     public static func line(_ step: Step) -> String {
         line([
             step.name, "\(step.milliseconds) ms", "\(step.leaderID)",

@@ -49,23 +49,23 @@ struct ChangeStage: Sendable {
             longestReadMilliseconds: register.takeLongest().milliseconds)
     }
 
-    func id(_ place: Int) -> UInt64 { cluster.layout.members[place].id }
+    func id(_ index: Int) -> UInt64 { cluster.layout.members[index].id }
 
     func place(leading: Bool) async throws(ToolError) -> Int {
         let leader = try await members().leaderID
-        guard let place = nodes.current.first(where: { (id($0) == leader) == leading }) else {
-            throw ToolError("no node takes part that \(leading ? "leads" : "follows")")
+        guard let index = nodes.current.first(where: { (id($0) == leader) == leading }) else {
+            throw ToolError("no active node is \(leading ? "the leader" : "a follower")")
         }
-        return place
+        return index
     }
 
-    func other(than place: Int) -> Int { nodes.current.first { $0 != place } ?? place }
+    func other(than index: Int) -> Int { nodes.current.first { $0 != index } ?? index }
 
     func members() async throws(ToolError) -> ClusterMembers {
         do throws(ClientError) {
             return try await client.members(first: nodes.current.last)
         } catch {
-            throw ToolError("see the members", error)
+            throw ToolError("list the members", error)
         }
     }
 
@@ -79,7 +79,7 @@ struct ChangeStage: Sendable {
             if let death = cluster.deaths().first { throw ToolError(death) }
             guard ContinuousClock().now < deadline else {
                 throw ToolError(
-                    "\(what): not within \(Self.stepLimit.milliseconds) ms; last seen:\n"
+                    "timed out after \(Self.stepLimit.milliseconds) ms waiting for: \(what); last status:\n"
                         + MembershipText.table(members))
             }
             do { try await Task.sleep(for: ClusterWatcher.pollInterval) } catch { throw ToolError("interrupted") }

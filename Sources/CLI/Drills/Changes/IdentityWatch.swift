@@ -2,15 +2,17 @@ import Client
 import ClusterTools
 import Posix
 
-/// Watches a running cluster get its identity, which happens when its last node returns with the new build.
+/// Checks that requests keep succeeding while a running cluster is assigned its identity. That happens when its last
+/// node restarts with the new build.
 ///
-/// The drill's other clients retry, which would hide a refusal. These requests are sent once, and each has to succeed.
+/// The drill's other clients retry, which would hide a rejected request. These requests are sent only once, and each
+/// must succeed.
 struct IdentityWatch: Sendable {
     private static let limit = Duration.seconds(60)
     private static let target = "/cluster/v1/registers/identity-watch"
 
     let stage: ChangeStage
-    /// The place of the node that returns.
+    /// The layout index of the node that is restarting.
     let returning: Int
 
     private var write: ClientRequest {
@@ -18,24 +20,24 @@ struct IdentityWatch: Sendable {
             method: "PUT", target: Self.target, body: Array("1".utf8), idempotencyKey: IdempotencyKey.random())
     }
 
-    /// Waits until the others have got over the stop of the node, which may have led.
+    /// Waits until the other nodes accept writes again, because the stopped node may have been the leader.
     func prepare() async throws(ToolError) {
-        for place in stage.nodes.current {
+        for index in stage.nodes.current {
             try await stage.call("write without the last node") { () throws(ClientError) in
-                _ = try await stage.client.send(write, first: place)
+                _ = try await stage.client.send(write, first: index)
             }
         }
     }
 
-    /// Returns when all nodes tell the same identity.
+    /// Sends a write and a read through each of the other nodes until all nodes report the same identity.
     func run() async throws(ToolError) {
         let deadline = ContinuousClock.now + Self.limit
         while true {
             var identities: Set<String?> = []
-            for place in stage.nodes.current + [returning] { identities.insert(await identity(at: place)) }
-            for place in stage.nodes.current {
-                try await require(write, at: place)
-                try await require(ClientRequest(method: "GET", target: Self.target), at: place)
+            for index in stage.nodes.current + [returning] { identities.insert(await identity(at: index)) }
+            for index in stage.nodes.current {
+                try await require(write, at: index)
+                try await require(ClientRequest(method: "GET", target: Self.target), at: index)
             }
             if identities.count == 1, !identities.contains(nil) { return }
             if let death = stage.cluster.deaths().first { throw ToolError(death) }
@@ -45,18 +47,18 @@ struct IdentityWatch: Sendable {
         }
     }
 
-    private func identity(at place: Int) async -> String? {
-        // A node that is still starting is asked again.
-        guard let members = try? await stage.client.members(first: place) else { return nil }
-        return members.nodeID == stage.id(place) ? members.identity : nil
+    private func identity(at index: Int) async -> String? {
+        // A node that is still starting may fail the request; the caller's loop tries again.
+        guard let members = try? await stage.client.members(first: index) else { return nil }
+        return members.nodeID == stage.id(index) ? members.identity : nil
     }
 
-    private func require(_ request: ClientRequest, at place: Int) async throws(ToolError) {
-        let doing = "\(request.method) at node \(stage.id(place)) while the cluster gets its identity"
+    private func require(_ request: ClientRequest, at index: Int) async throws(ToolError) {
+        let doing = "\(request.method) at node \(stage.id(index)) while the cluster gets its identity"
         try await stage.call(doing) { () throws(ClientError) in
-            let answer = try await stage.client.sendOnce(request, to: place)
-            guard answer.response.status != 200 else { return }
-            throw .refused(endpoint: answer.endpoint, status: answer.response.status, message: answer.response.bodyText)
+            let result = try await stage.client.sendOnce(request, to: index)
+            guard result.response.status != 200 else { return }
+            throw .refused(endpoint: result.endpoint, status: result.response.status, message: result.response.bodyText)
         }
     }
 }

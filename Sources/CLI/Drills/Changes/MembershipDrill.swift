@@ -1,7 +1,7 @@
 import ClusterTools
 import Posix
 
-/// A cluster that changes completely under load: two nodes join, two are removed, the leader among them, one is
+/// Changes a cluster's membership under load: two nodes join, two are removed (including the leader), and one is
 /// replaced.
 public struct MembershipDrill: Sendable {
     private let drill: ChangeDrill
@@ -10,12 +10,14 @@ public struct MembershipDrill: Sendable {
         drill = ChangeDrill(
             plan: ChangeDrill.Plan(
                 name: "membership", founders: 5, joiners: 3, executable: executable,
-                play: { (stage, ended) async throws(ToolError) in
-                    try await MembershipStory(stage: stage).play(ended)
+                play: { (context, ended) async throws(ToolError) in
+                    try await MembershipStory(stage: context).play(ended)
                 }),
             options: options)
     }
 
-    /// - Returns: the exit code: 0 no violation, 1 any, 128 + signal when interrupted.
+    /// Runs the drill and prints its report.
+    /// - Returns: The exit code: 0 on success, 1 on any violation or error, or 128 plus the signal number if
+    ///   interrupted.
     public func run() async -> Int32 { await drill.run() }
 }

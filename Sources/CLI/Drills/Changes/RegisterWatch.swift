@@ -2,11 +2,11 @@ import Client
 import JSON
 import Synchronization
 
-/// One register that is counted up without pause and read through every node, to see whether a read is ever too old.
+/// Detects stale reads by incrementing one register continuously and reading it through every node.
 ///
 /// There is one writer. A linearizable read that begins after value n was acknowledged or read must return at least n,
-/// and at most the last value whose write had begun when the read ended (Herlihy and Wing, 1990). A wrong answer is
-/// never retried, since that would hide it.
+/// and at most the last value whose write had begun when the read ended (Herlihy and Wing, 1990). A read that returns a
+/// wrong value is never retried, since that would hide the violation.
 final class RegisterWatch: Sendable {
     private struct State {
         var attempted: UInt64 = 0
@@ -31,7 +31,7 @@ final class RegisterWatch: Sendable {
     var reads: Int { state.withLock { $0.reads } }
     var writes: UInt64 { state.withLock { $0.attempted } }
     var violations: [String] { state.withLock { $0.violations } }
-    /// The longest read since this was last asked.
+    /// Returns the highest read latency since the previous call.
     func takeLongest() -> Duration {
         state.withLock { state in
             defer { state.longest = .zero }
@@ -39,7 +39,7 @@ final class RegisterWatch: Sendable {
         }
     }
 
-    /// Counts up until told to stop.
+    /// Increments the register until `stop` is set.
     func write(until stop: StopFlag) async {
         let client = client()
         while !stop.isSet, !Task.isCancelled {
@@ -51,9 +51,9 @@ final class RegisterWatch: Sendable {
                 method: "PUT", target: Self.target, body: Array("\(value)".utf8),
                 idempotencyKey: IdempotencyKey.random())
             do throws(ClientError) {
-                let answer = try await client.send(request, first: nodes.place(Int(clamping: value)))
-                guard answer.response.status == 200 else {
-                    violate("WRITE REFUSED: value \(value): \(answer.response.status) \(answer.response.bodyText)")
+                let result = try await client.send(request, first: nodes.place(Int(clamping: value)))
+                guard result.response.status == 200 else {
+                    violate("WRITE REFUSED: value \(value): \(result.response.status) \(result.response.bodyText)")
                     return
                 }
                 state.withLock { $0.known = max($0.known, value) }
@@ -64,7 +64,7 @@ final class RegisterWatch: Sendable {
         }
     }
 
-    /// Reads until told to stop.
+    /// Reads the register through each node in turn until `stop` is set.
     func read(_ number: Int, until stop: StopFlag) async {
         let client = client()
         var turn = number
@@ -81,25 +81,30 @@ final class RegisterWatch: Sendable {
             method: "GET", target: Self.target,
             headers: [ClientRequest.Header("X-Consistency", ReadLevel.linearizable.rawValue)])
         do throws(ClientError) {
-            let answer = try await client.send(request, first: place)
-            let found: UInt64? = answer.response.status == 404 ? 0 : UInt64(answer.response.bodyText)
+            let result = try await client.send(request, first: place)
+            let found: UInt64? = result.response.status == 404 ? 0 : UInt64(result.response.bodyText)
             let took = ContinuousClock().now - begun
-            let complaint = state.withLock { state -> String? in
+            let violation = state.withLock { state -> String? in
                 state.reads += 1
                 state.longest = max(state.longest, took)
-                guard let found, answer.response.status == 200 || answer.response.status == 404 else {
-                    return "READ REFUSED: \(answer.response.status) \(answer.response.bodyText)"
+                guard let found, result.response.status == 200 || result.response.status == 404 else {
+                    return "READ REFUSED: \(result.response.status) \(result.response.bodyText)"
                 }
                 let highest = state.attempted
                 state.known = max(state.known, found)
                 if found < lowest {
-                    return "STALE READ: \(found) through \(answer.endpoint), \(lowest) was known before"
+                    return
+                        """
+                        STALE READ: got \(found) from \(result.endpoint), but \(lowest) had already been acknowledged \
+                        or read
+                        """
                 }
-                return found > highest ? "READ OF THE FUTURE: \(found), only \(highest) was begun" : nil
+                return found > highest
+                    ? "READ OF THE FUTURE: got \(found), but the highest value sent was \(highest)" : nil
             }
-            if let complaint { violate(complaint) }
+            if let violation { violate(violation) }
         } catch {
-            // A client that is told to end in the middle of a read has not seen it fail.
+            // A read that is interrupted by the end of the drill is not a failure.
             if !stop.isSet, !Task.isCancelled { violate("READ FAILED: \(error)") }
         }
     }
@@ -117,23 +122,23 @@ final class RegisterWatch: Sendable {
     }
 }
 
-/// The nodes that take part at the moment, as places in the layout; load goes through all of them in turn.
+/// The layout indexes of the currently active nodes. Load is distributed over them round-robin.
 final class NodeRota: Sendable {
     private let places: Mutex<[Int]>
 
-    /// - Parameter places: not empty.
-    init(_ places: [Int]) {
-        precondition(!places.isEmpty, "somebody has to take the load")
-        self.places = Mutex(places)
+    /// - Parameter indexes: Must not be empty.
+    init(_ indexes: [Int]) {
+        precondition(!indexes.isEmpty, "at least one node must be active")
+        self.places = Mutex(indexes)
     }
 
     var current: [Int] { places.withLock { $0 } }
     func place(_ turn: Int) -> Int { places.withLock { $0[turn % $0.count] } }
-    func add(_ place: Int) { places.withLock { $0.append(place) } }
-    /// The last one stays.
-    func remove(_ place: Int) {
+    func add(_ index: Int) { places.withLock { $0.append(index) } }
+    /// Removes a node from the rotation, unless it is the only one left.
+    func remove(_ index: Int) {
         places.withLock { places in
-            if places.count > 1 { places.removeAll { $0 == place } }
+            if places.count > 1 { places.removeAll { $0 == index } }
         }
     }
 }

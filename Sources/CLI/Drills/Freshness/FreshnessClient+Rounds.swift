@@ -1,15 +1,15 @@
 import Client
 import JSON
 
-/// In each round a freshness client writes through one node and at once checks a recall through another.
+/// In each round, a freshness client writes through one node and immediately checks a recall through another.
 ///
-/// Operations are drawn at random with fixed weights. A memory counts as changed or deleted only once a node has
-/// acknowledged it.
+/// Operations are chosen at random with fixed weights. A memory counts as changed or deleted only once a node has
+/// acknowledged the write.
 extension FreshnessClient {
     private enum Kind: CaseIterable {
         case store, storeAndGoOn, update, delete, forget, archive, restore, promote, move, askAgain
 
-        /// How many of a hundred rounds are of this kind.
+        /// The percentage of rounds that are of this kind.
         var share: Int {
             switch self {
             case .store: 32
@@ -50,24 +50,29 @@ extension FreshnessClient {
 
     // MARK: writes
 
-    /// - Returns: nil when nobody said what became of it.
+    /// - Returns: The response, or nil if the outcome of the write is unknown.
     private func write(
-        _ request: ClientRequest, through place: Int
+        _ request: ClientRequest, through index: Int
     ) async -> (done: Done, status: Int, body: JSONValue)? {
-        let reply = await wire.send(request, to: place)
+        let reply = await wire.send(request, to: index)
         guard case .answered(let status, let body, _) = reply.answer else {
             ledger.unknown(reply.text)
             return nil
         }
-        return (Done(request: request, place: place, reply: reply), status, body)
+        return (Done(request: request, place: index, reply: reply), status, body)
     }
 
-    /// A write that no node may refuse was answered like this.
+    /// Records a fault for a write that had to succeed but was rejected.
     private mutating func refused(_ done: Done, _ id: String) {
-        // What the cluster denies to have is lost, whatever else it says.
+        // A 404 means that the cluster cannot find an acknowledged memory, so it counts as a miss.
         let kind = done.reply.text.hasPrefix("404") ? FreshnessFault.Kind.miss : .wrong
         ledger.fault(
-            kind, "\(kind.rawValue) of \(id): a write to it was refused\n\(tale(done.request, done.place, done.reply))")
+            kind,
+            """
+            \(kind.rawValue) of \(id): a write to this memory was \
+            rejected\n\(tale(done.request, done.place, done.reply))
+            """
+        )
         drop(id)
     }
 
@@ -77,7 +82,8 @@ extension FreshnessClient {
         await ask(question(about: memory), through: asked, wanted: memory, after: done)
     }
 
-    /// The next write to it goes through a node that may not have heard of the first.
+    /// Stores a memory and immediately modifies it through another node, which may not have applied the first write
+    /// yet.
     private mutating func storeAndGoOn() async {
         let (first, second) = twoNodes()
         guard let (memory, _) = await newMemory(through: first) else { return }
@@ -89,11 +95,11 @@ extension FreshnessClient {
         }
     }
 
-    private mutating func newMemory(through place: Int) async -> (FreshnessMemory, Done)? {
+    private mutating func newMemory(through index: Int) async -> (FreshnessMemory, Done)? {
         var memory = FreshnessMemory(
             id: "", namespace: Self.namespaces[random.below(Self.namespaces.count)],
             tier: Self.tiers[random.below(Self.tiers.count)], tags: someTags(), text: texts.next(&random))
-        guard let (done, status, body) = await write(FreshnessWrite.store(memory), through: place) else { return nil }
+        guard let (done, status, body) = await write(FreshnessWrite.store(memory), through: index) else { return nil }
         guard status == 201, let id = body["id"]?.stringValue else {
             refused(done, "")
             return nil
@@ -122,14 +128,15 @@ extension FreshnessClient {
         await ask(before, through: other(than: writing), wanted: nil, after: done)
     }
 
-    /// The ways to change what a memory says: alone or with its title or tags, its title alone, and a store over it.
+    /// Picks one of five changes: the content alone, the title alone, content and title, content and tags, or a store
+    /// that overwrites the memory.
     private mutating func change(of old: FreshnessMemory) -> (ClientRequest, FreshnessMemory) {
         var new = old
-        let way = random.below(5)
-        if way == 1 || way == 2 { new.text.title = texts.title(&random) }
-        if way != 1 { (new.text.content, new.text.mark) = texts.content(&random) }
-        if way == 3 { new.tags = someTags() }
-        return (way == 4 ? FreshnessWrite.store(new) : FreshnessWrite.update(old, to: new), new)
+        let variant = random.below(5)
+        if variant == 1 || variant == 2 { new.text.title = texts.title(&random) }
+        if variant != 1 { (new.text.content, new.text.mark) = texts.content(&random) }
+        if variant == 3 { new.tags = someTags() }
+        return (variant == 4 ? FreshnessWrite.store(new) : FreshnessWrite.update(old, to: new), new)
     }
 
     private mutating func remove(_ memory: FreshnessMemory, _ kind: Kind, through writing: Int) async {
@@ -156,7 +163,7 @@ extension FreshnessClient {
     private mutating func restore() async {
         let (writing, asked) = twoNodes()
         var memory = archived.remove(at: random.below(archived.count))
-        // From the moment it is asked for it may be seen again.
+        // The memory may reappear as soon as the restore request is sent.
         ledger.exhume(memory.text.content)
         drop(memory.id)
         guard let (done, status, _) = await write(FreshnessWrite.restore(memory), through: writing) else { return }
@@ -175,28 +182,28 @@ extension FreshnessClient {
         var promoted = memory
         promoted.tier = "long"
         keep(promoted)
-        var question = question(about: promoted)
-        question.tier = promoted.tier
-        await ask(question, through: other(than: writing), wanted: promoted, after: done)
+        var query = question(about: promoted)
+        query.tier = promoted.tier
+        await ask(query, through: other(than: writing), wanted: promoted, after: done)
         guard memory.tier != promoted.tier else { return }
-        question.tier = memory.tier
-        await ask(question, through: other(than: writing), wanted: nil, after: done)
+        query.tier = memory.tier
+        await ask(query, through: other(than: writing), wanted: nil, after: done)
     }
 
     private mutating func move(_ memory: FreshnessMemory, through writing: Int) async {
-        let places = Self.namespaces.filter { $0 != memory.namespace }
+        let targets = Self.namespaces.filter { $0 != memory.namespace }
         var moved = memory
-        moved.namespace = places[random.below(places.count)]
+        moved.namespace = targets[random.below(targets.count)]
         let request = FreshnessWrite.update(memory, to: moved)
         guard let (done, status, _) = await write(request, through: writing) else { return drop(memory.id) }
         guard status == 200 else { return refused(done, memory.id) }
         ledger.wrote(.others, microseconds: done.reply.microseconds)
         keep(moved)
-        var question = question(about: moved)
-        question.namespace = moved.namespace
-        question.reachesSubtree = false
-        await ask(question, through: other(than: writing), wanted: moved, after: done)
-        question.namespace = memory.namespace
-        await ask(question, through: other(than: writing), wanted: nil, after: done)
+        var query = question(about: moved)
+        query.namespace = moved.namespace
+        query.reachesSubtree = false
+        await ask(query, through: other(than: writing), wanted: moved, after: done)
+        query.namespace = memory.namespace
+        await ask(query, through: other(than: writing), wanted: nil, after: done)
     }
 }

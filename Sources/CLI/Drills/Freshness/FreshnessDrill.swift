@@ -3,15 +3,16 @@ import ClusterTools
 import Foundation
 import Posix
 
-/// Stores, updates and deletes through one node and recalls through another at once, on real processes.
+/// Stores, updates and deletes through one node and immediately recalls through another, using real processes.
 ///
 /// The drill starts its own cluster and always stops it. It fails on any miss (a write that is not found) or ghost
 /// (deleted or replaced content that is found).
 public struct FreshnessDrill: Sendable {
+    /// The workload, cluster size and output settings of the drill.
     public struct Options: Hashable, Sendable {
         public var run: FreshnessRun.Options
         public var nodes: Int
-        /// Where data and logs go, and stay; nil: where they are removed afterwards.
+        /// The directory in which data and logs are kept. If nil, a temporary directory is used.
         public var directory: String?
         public var printsJSON: Bool
         public var keepsDirectory: Bool
@@ -27,7 +28,7 @@ public struct FreshnessDrill: Sendable {
         }
     }
     private static let startLimit = Duration.seconds(60)
-    /// Faults that are printed as they are found.
+    /// The maximum number of faults that are printed while the drill runs.
     private static let faultsShown = 20
     private static let roundsPerLine = 100
 
@@ -40,7 +41,8 @@ public struct FreshnessDrill: Sendable {
         self.executable = executable
     }
 
-    /// - Returns: the exit code: 0 no fault, 1 any, 128 + signal when interrupted.
+    /// Runs the drill and prints its report.
+    /// - Returns: The exit code: 0 on success, 1 on any fault or error, or 128 plus the signal number if interrupted.
     public func run() async -> Int32 {
         let temporary: TemporaryDirectory?
         let cluster: LocalCluster
@@ -70,12 +72,12 @@ public struct FreshnessDrill: Sendable {
         }
     }
 
-    /// The nodes embed as this machine lets them.
+    /// Lays out the cluster. Its nodes use an embedding model if this machine has one.
     private func prepare(in temporary: String?) throws(ToolError) -> LocalCluster {
         let directory = temporary ?? options.directory ?? "."
-        // Memories of an earlier run have the same titles, and would be updated instead of made.
+        // Memories from an earlier run have the same titles, so stores would update them instead of creating new ones.
         guard !FileManager.default.fileExists(atPath: "\(directory)/node-1") else {
-            throw ToolError("\(directory) holds a cluster already; the drill needs a new one")
+            throw ToolError("\(directory) already holds a cluster; the drill needs a new directory")
         }
         let layout = try ClusterLayout(
             nodes: options.nodes, directory: directory, clusterID: "freshness drill", basePort: nil)
@@ -83,15 +85,16 @@ public struct FreshnessDrill: Sendable {
     }
 
     private func drill(_ cluster: LocalCluster) async -> Result<FreshnessReport, ToolError> {
-        let (console, options) = (console, options)
+        let console = console
+        let options = options
         let shown = SharedCounter()
         do throws(ToolError) {
             try cluster.startAll()
-            let watcher = ClusterWatcher(endpoints: cluster.endpoints)
-            let sights = try await watcher.wait(
+            let poller = ClusterWatcher(endpoints: cluster.endpoints)
+            let results = try await poller.wait(
                 for: "all nodes up with a leader", within: Self.startLimit, abort: { cluster.deaths().first },
                 until: ClusterWatcher.isWhole)
-            if !options.printsJSON { console.line(opening(sights)) }
+            if !options.printsJSON { console.line(opening(results)) }
             let report = try await FreshnessRun(endpoints: cluster.endpoints, options: options.run).run { event in
                 switch event {
                 case .round(let number):
@@ -108,12 +111,12 @@ public struct FreshnessDrill: Sendable {
         }
     }
 
-    private func opening(_ sights: [ClusterWatcher.Sight]) -> String {
-        let embeds = sights.allSatisfy { $0.report?.document["vectors"]?.objectValue != nil }
+    private func opening(_ results: [ClusterWatcher.Sight]) -> String {
+        let embeds = results.allSatisfy { $0.report?.document["vectors"]?.objectValue != nil }
         let how =
             embeds
-            ? "by words and by meaning"
-            : "by words alone: the nodes have no embedding model (`make model` fetches one)"
+            ? "by keyword and by vector similarity"
+            : "by keyword only, because the nodes have no embedding model (`make model` downloads one)"
         return
             "\(options.run.rounds) rounds by \(options.run.clients) clients on \(options.nodes) nodes, recall \(how); "
             + "seed \(options.run.seed)"

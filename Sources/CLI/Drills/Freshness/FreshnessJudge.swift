@@ -1,17 +1,13 @@
-// Checks one recall's answer for rows that are missing and rows that must not be there.
-//
-// The check is a pure function. A low rank does not excuse a wrong row. Memories whose last write has an unknown
-// outcome are not judged.
-
 import Client
 
+/// One error in a recall result.
 struct FreshnessFault: Hashable, Sendable {
     enum Kind: String, Sendable {
-        /// A memory that has to be found is not.
+        /// A memory that must be in the result is missing.
         case miss = "MISS"
-        /// Something is found that is no more: deleted, or not as it was made since.
+        /// The result contains a memory that was deleted, or an outdated version of one.
         case ghost = "GHOST"
-        /// Anything else that is against the contract.
+        /// Any other violation of the API contract.
         case wrong = "WRONG"
     }
     var kind: Kind
@@ -20,15 +16,20 @@ struct FreshnessFault: Hashable, Sendable {
     var reason: String
 }
 
+/// Checks one recall result for rows that are missing and rows that must not be there.
+///
+/// The check is a pure function. A wrong row is a fault however low it ranks. Memories whose last write has an unknown
+/// outcome are not checked.
 struct FreshnessJudge {
     var question: FreshnessQuestion
-    /// The memory that has to be among the results, if any.
+    /// The memory that must be among the results, if any.
     var wanted: FreshnessMemory?
-    /// The memories of the client that asks, by id, as they are for certain.
+    /// The known state of the querying client's memories, by ID.
     var own: [String: FreshnessMemory]
-    /// Ids of its memories that are gone for certain.
+    /// The IDs of that client's memories that are known to be deleted.
     var gone: Set<String>
-    /// Whether it was acknowledged before the question was sent, to any client, that no memory says this any more.
+    /// Returns whether the deletion or replacement of this content was acknowledged, to any client, before the query
+    /// was sent.
     var isBuried: (String) -> Bool
 
     func faults(in hits: [MemoryRecord]) -> [FreshnessFault] {
@@ -39,26 +40,27 @@ struct FreshnessJudge {
         }
         let ids = Set(hits.map(\.id))
         if ids.count != hits.count {
-            faults.append(FreshnessFault(kind: .wrong, id: "", reason: "a memory is in the answer twice"))
+            faults.append(FreshnessFault(kind: .wrong, id: "", reason: "the result contains a memory twice"))
         }
         return faults
     }
 
     private func ghost(_ hit: MemoryRecord) -> FreshnessFault? {
         if gone.contains(hit.id) {
-            return FreshnessFault(kind: .ghost, id: hit.id, reason: "it was deleted before")
+            return FreshnessFault(kind: .ghost, id: hit.id, reason: "it was deleted before the recall")
         }
         if let known = own[hit.id] {
             return known.difference(from: hit).map { FreshnessFault(kind: .ghost, id: hit.id, reason: $0) }
         }
         guard isBuried(hit.content) else { return nil }
         return FreshnessFault(
-            kind: .ghost, id: hit.id, reason: "another client deleted or changed it before; content '\(hit.content)'")
+            kind: .ghost, id: hit.id,
+            reason: "another client deleted or changed it before the recall; content '\(hit.content)'")
     }
 
     private func stranger(_ hit: MemoryRecord) -> FreshnessFault? {
         question.objection(to: hit).map {
-            FreshnessFault(kind: .wrong, id: hit.id, reason: "it does not pass the question's filter: \($0)")
+            FreshnessFault(kind: .wrong, id: hit.id, reason: "it does not match the query's filter: \($0)")
         }
     }
 }

@@ -1,16 +1,17 @@
 import Synchronization
 
-/// What all clients of a freshness drill have seen, and what none of them may see any more.
+/// The state that all clients of a freshness drill share: the report, and the content that recalls must no longer
+/// return.
 ///
 /// Content is marked as deleted or replaced only after that write was acknowledged, because until then a recall may
-/// rightly find it.
+/// correctly return it.
 final class FreshnessLedger: Sendable {
     enum Count: Sendable {
         case stores, updates, deletes, others
     }
     private struct State {
         var report = FreshnessReport()
-        /// When each content was buried, in the order of the acknowledgements.
+        /// The sequence number of each removed content, assigned in order of acknowledgement.
         var graves: [String: Int] = [:]
         var burials = 0
     }
@@ -29,9 +30,9 @@ final class FreshnessLedger: Sendable {
 
     var report: FreshnessReport { state.withLock { $0.report } }
 
-    // MARK: what is gone
+    // MARK: removed content
 
-    /// How many burials there were: what was buried by now may not be in the answer to a question that is sent later.
+    /// The number of removals so far. Content removed up to now must not appear in the result of any query sent later.
     var burials: Int { state.withLock { $0.burials } }
 
     func bury(_ content: String) {
@@ -41,14 +42,14 @@ final class FreshnessLedger: Sendable {
         }
     }
 
-    /// Allows content that was marked as gone to be found again.
+    /// Allows content that was marked as removed to appear in results again.
     func exhume(_ content: String) { state.withLock { $0.graves[content] = nil } }
 
-    func isBuried(_ content: String, before burials: Int) -> Bool {
-        state.withLock { state in state.graves[content].map { $0 <= burials } ?? false }
+    func isBuried(_ content: String, before count: Int) -> Bool {
+        state.withLock { state in state.graves[content].map { $0 <= count } ?? false }
     }
 
-    // MARK: what happened
+    // MARK: statistics
 
     func endRound() {
         let rounds = state.withLock { state in

@@ -1,11 +1,11 @@
-// What a client of the freshness drill knows of one memory of its own, and what it asks a node.
+// The expected memories, the queries and the write requests of a freshness drill client.
 //
-// A question must not expect anything that a correct answer may leave out, or the drill would raise false alarms.
+// A query must not expect anything that a correct result may omit, or the drill would raise false alarms.
 
 import Client
 import JSON
 
-/// A memory as it has to be, by the acknowledgements of its writes.
+/// The expected state of a memory, according to its acknowledged writes.
 struct FreshnessMemory: Hashable, Sendable {
     var id: String
     var namespace: String
@@ -13,7 +13,7 @@ struct FreshnessMemory: Hashable, Sendable {
     var tags: [String]
     var text: FreshnessText
 
-    /// How a row differs from what it has to be; nil when it does not.
+    /// Describes how a returned row differs from the expected state, or returns nil if it matches.
     func difference(from row: MemoryRecord) -> String? {
         let fields = [
             ("content", row.content, text.content), ("title", row.title, text.title),
@@ -21,10 +21,11 @@ struct FreshnessMemory: Hashable, Sendable {
             ("tags", row.tags.sorted().joined(separator: " "), tags.sorted().joined(separator: " ")),
         ]
         guard let (name, found, wanted) = fields.first(where: { $0.1 != $0.2 }) else { return nil }
-        return "\(name) is '\(found)', it was made '\(wanted)'"
+        return "\(name) is '\(found)', expected '\(wanted)'"
     }
 }
 
+/// A recall query and its filters.
 struct FreshnessQuestion: Hashable, Sendable {
     enum Ranking: String, Sendable {
         case `default`
@@ -35,19 +36,19 @@ struct FreshnessQuestion: Hashable, Sendable {
     var context: String
     var ranking: Ranking
     var namespace: String?
-    /// The namespace stands for all below it too; else also for its ancestors.
+    /// If true, the namespace filter also matches descendants. If false, it also matches ancestors.
     var reachesSubtree = false
     var tag: String?
     var tier: String?
 
-    /// Being asked does not count as being used: what a node does with uses is a write of its own.
+    /// Builds the recall request. It sets `touch=false`, because recording an access would be an additional write.
     func request(_ consistency: ReadLevel) -> ClientRequest {
         var query = QueryString()
         query.add("context", context)
         query.add("limit", Self.limit)
         query.add("touch", "false")
         if ranking != .default { query.add("ranking", ranking.rawValue) }
-        // The drill is about what the indexes hold, and its times should not be those of a reranker.
+        // The drill tests the indexes, and reranking would dominate its latencies.
         query.add("rerank", "false")
         query.add("namespace", namespace)
         if reachesSubtree { query.add("subtree", "true") }
@@ -58,7 +59,7 @@ struct FreshnessQuestion: Hashable, Sendable {
             headers: [ClientRequest.Header("X-Consistency", consistency.rawValue)])
     }
 
-    /// Which of its filters does not let a row pass; nil when all do.
+    /// Describes the first filter that a row fails, or returns nil if it passes all of them.
     func objection(to row: MemoryRecord) -> String? {
         if let tier, row.tier != tier { return "tier \(row.tier)" }
         if let tag, !row.tags.contains(tag) { return "tags \(row.tags)" }
@@ -76,7 +77,7 @@ extension MemoryRecord {
     var tags: [String] { (fields["tags"]?.arrayValue ?? []).compactMap(\.stringValue) }
 }
 
-/// The writes of a round.
+/// Builds the write requests of the freshness drill.
 enum FreshnessWrite {
     static func store(_ memory: FreshnessMemory) -> ClientRequest {
         request(
@@ -88,7 +89,7 @@ enum FreshnessWrite {
             ])
     }
 
-    /// Only what differs between the two is sent.
+    /// Builds an update that contains only the fields that changed.
     static func update(_ old: FreshnessMemory, to new: FreshnessMemory) -> ClientRequest {
         var fields: [(String, JSONValue)] = []
         if new.text.title != old.text.title { fields.append(("title", .string(new.text.title))) }

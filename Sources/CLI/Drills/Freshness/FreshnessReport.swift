@@ -2,15 +2,15 @@ import Client
 import ClusterTools
 import JSON
 
-/// What the rounds of a freshness drill saw: counts, latencies, and every miss and ghost.
+/// The results of a freshness drill: counts, latencies, misses and ghosts.
 ///
 /// A run fails if it found a fault, and also if it observed too little to prove anything.
 public struct FreshnessReport: Hashable, Sendable {
-    /// The largest share of rounds that may have an unknown outcome. Beyond it the run has shown too little.
+    /// The largest fraction of rounds that may have an unknown outcome. Above it the run is inconclusive.
     private static let unknownShareMax = 0.1
 
     public var seed: UInt64 = 0
-    /// Whether the nodes have an embedding model, so that half of what is asked is asked by meaning.
+    /// Whether the nodes have an embedding model, in which case half of the queries use vector ranking.
     public var embeds = false
     public var roundsPlanned = 0
     public var rounds = 0
@@ -18,27 +18,28 @@ public struct FreshnessReport: Hashable, Sendable {
     public var updates = 0
     /// This count includes memories that were forgotten or archived.
     public var deletes = 0
-    /// Promotions, moves to another namespace, and returns from the archive.
+    /// The number of promotions, moves to another namespace and restores from the archive.
     public var others = 0
     public var recalls = 0
     /// The number of recalls that used `ranking=vector`.
     public var byMeaning = 0
     public var misses = 0
     public var ghosts = 0
-    /// Answers against the contract that are neither.
+    /// The number of faults that are neither misses nor ghosts.
     public var wrongs = 0
-    /// Requests whose outcome the cluster did not tell.
+    /// The number of requests whose outcome is unknown.
     public var unknown = 0
     public var storeMicroseconds: [Int64] = []
     public var recallMicroseconds: [Int64] = []
     public var seconds = 0.0
     /// Descriptions of the first hundred faults.
     public var faults: [String] = []
-    /// The first reasons why an outcome is unknown.
+    /// The reasons for the first few unknown outcomes.
     public var unknownReasons: [String] = []
 
     public init() {}
 
+    /// Whether the run observed too little to prove anything.
     public var isBlind: Bool {
         rounds < roundsPlanned || recalls == 0 || Double(unknown) > Self.unknownShareMax * Double(rounds)
     }
@@ -48,7 +49,7 @@ public struct FreshnessReport: Hashable, Sendable {
         var lines = [
             "\(rounds) rounds (seed \(seed)): \(stores) stores, \(updates) updates, \(deletes) deletes, "
                 + "\(others) promotions, moves and restores",
-            "\(recalls) recalls through other nodes, \(byMeaning) of them by meaning: \(misses) misses, "
+            "\(recalls) recalls through other nodes, \(byMeaning) of them with vector ranking: \(misses) misses, "
                 + "\(ghosts) ghosts, \(wrongs) other faults; \(unknown) outcomes unknown",
             "store p50 \(Self.milliseconds(storeMicroseconds, 50)) ms, p99 \(Self.milliseconds(storeMicroseconds, 99)) "
                 + "ms; recall p50 \(Self.milliseconds(recallMicroseconds, 50)) ms, "
@@ -56,7 +57,7 @@ public struct FreshnessReport: Hashable, Sendable {
             "\(Console.fixed(seconds, decimals: 1)) s",
         ]
         lines += unknownReasons.map { "unknown: \($0)" }
-        if isBlind { lines.append("BLIND: too few rounds ended with an answer to say anything") }
+        if isBlind { lines.append("BLIND: too few rounds completed with a known outcome, so the run is inconclusive") }
         lines.append(passed ? "PASSED" : "FAILED")
         return lines.joined(separator: "\n")
     }

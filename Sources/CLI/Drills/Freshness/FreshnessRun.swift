@@ -3,18 +3,21 @@ import ClusterTools
 import JSON
 import Posix
 
-/// Checks freshness: a recall through one node at once sees what was stored, changed or deleted through another.
+/// Checks freshness: a recall through one node must immediately see what was stored, changed or deleted through
+/// another.
 ///
-/// It works on real processes in a drill and on in-process nodes in a test. It first waits until every node takes all
-/// kinds of commands, with vectors, so that a cluster that is still starting raises no false alarm.
+/// It runs against real processes in the drill and against in-process nodes in tests. It first waits until every node
+/// accepts all command types, including those with vectors, so that a cluster that is still starting raises no false
+/// alarm.
 public struct FreshnessRun: Sendable {
+    /// The size, seed and read consistency of the workload.
     public struct Options: Hashable, Sendable {
         public var rounds: Int
         public var clients: Int
-        /// The seed fixes the clients' random choices, but not the order in which they are answered.
+        /// The seed determines the clients' random choices, but not how their requests interleave.
         public var seed: UInt64
-        /// The read level of the recalls. Weaker levels than linearizable serve to show that the run notices stale
-        /// answers.
+        /// The consistency level of the recalls. Levels weaker than linearizable are used to show that the run detects
+        /// stale results.
         public var consistency: ReadLevel
         public init(rounds: Int, clients: Int, seed: UInt64, consistency: ReadLevel = .linearizable) {
             self.rounds = rounds
@@ -23,6 +26,7 @@ public struct FreshnessRun: Sendable {
             self.consistency = consistency
         }
     }
+    /// A progress notification sent while the run is under way.
     public enum Event: Sendable {
         /// This many rounds have finished.
         case round(Int)
@@ -30,22 +34,22 @@ public struct FreshnessRun: Sendable {
         case fault(String)
     }
     private static let readyLimit = Duration.seconds(30)
-    /// A whole id that no memory has.
+    /// A full-length ID that no memory has.
     private static let nobody = "00000000-0000-4000-8000-000000000000"
 
     private let endpoints: [Endpoint]
     private let options: Options
 
-    /// - Parameter endpoints: at least two nodes of one cluster, which nobody else writes to.
+    /// - Parameter endpoints: At least two nodes of one cluster that no other client writes to.
     public init(endpoints: [Endpoint], options: Options) {
-        precondition(endpoints.count >= 2, "what is stored through one node is recalled through another")
-        precondition(options.clients >= 1, "somebody has to ask")
+        precondition(endpoints.count >= 2, "a freshness run needs at least two nodes: one to write and one to recall")
+        precondition(options.clients >= 1, "a freshness run needs at least one client")
         self.endpoints = endpoints
         self.options = options
     }
 
-    /// Runs all rounds, or until the task is cancelled.
-    /// - Throws: when the cluster does not become ready.
+    /// Runs until all rounds are done or the task is cancelled.
+    /// - Throws: If the cluster does not become ready in time.
     public func run(
         observe: @escaping @Sendable (Event) -> Void = { _ in }
     ) async throws(ToolError) -> FreshnessReport {
@@ -77,24 +81,25 @@ public struct FreshnessRun: Sendable {
             consistency: options.consistency)
     }
 
-    /// Waits until every node has answered a command of the newest feature level: from then on it sends vectors along.
-    /// - Returns: whether all nodes embed.
+    /// Waits until every node has processed a command of the newest feature level. From then on, nodes include vectors
+    /// in their writes.
+    /// - Returns: Whether all nodes have an embedding model.
     private func ready() async throws(ToolError) -> Bool {
-        let watcher = ClusterWatcher(endpoints: endpoints)
-        let wire = wire()
+        let poller = ClusterWatcher(endpoints: endpoints)
+        let connection = wire()
         let deadline = ContinuousClock.now + Self.readyLimit
         var embeds = true
-        for place in endpoints.indices {
+        for index in endpoints.indices {
             while true {
-                let reply = await wire.send(FreshnessWrite.promote(id: Self.nobody), to: place)
+                let reply = await connection.send(FreshnessWrite.promote(id: Self.nobody), to: index)
                 if case .answered(404, _, _) = reply.answer { break }
                 guard ContinuousClock.now < deadline, !Task.isCancelled else {
-                    throw ToolError("\(endpoints[place]) is not ready for writes: \(reply.text)")
+                    throw ToolError("\(endpoints[index]) is not ready for writes: \(reply.text)")
                 }
-                try await watcher.pause()
+                try await poller.pause()
             }
-            guard let report = await watcher.look(at: place).report else {
-                throw ToolError("\(endpoints[place]) took a write and does not tell its status")
+            guard let report = await poller.look(at: index).report else {
+                throw ToolError("\(endpoints[index]) processed a write but did not return its status")
             }
             embeds = embeds && report.document["vectors"]?.objectValue != nil
         }
@@ -102,7 +107,7 @@ public struct FreshnessRun: Sendable {
     }
 }
 
-/// One client's way to single nodes: no fail-over, so that it is known which node answered.
+/// Sends one client's requests to specific nodes without failover, so that it is known which node responded.
 struct FreshnessWire: Sendable {
     let client: MemoryClient
     let consistency: ReadLevel
@@ -110,7 +115,7 @@ struct FreshnessWire: Sendable {
     struct Reply: Sendable {
         enum Answer: Sendable {
             case answered(status: Int, body: JSONValue, text: String)
-            /// Nothing, or that no leader is there: what became of the request is not known.
+            /// There was no response, or a 503 (no leader), so the request may or may not have taken effect.
             case unknown(String)
         }
         var answer: Answer
@@ -127,22 +132,22 @@ struct FreshnessWire: Sendable {
 
     var nodes: Int { client.endpoints.count }
 
-    func send(_ request: ClientRequest, to place: Int) async -> Reply {
+    func send(_ request: ClientRequest, to index: Int) async -> Reply {
         let begun = ContinuousClock.now
-        let answer = await answer(request, place)
+        let result = await answer(request, index)
         let (seconds, attoseconds) = (ContinuousClock.now - begun).components
-        return Reply(answer: answer, microseconds: seconds * 1_000_000 + attoseconds / 1_000_000_000_000)
+        return Reply(answer: result, microseconds: seconds * 1_000_000 + attoseconds / 1_000_000_000_000)
     }
 
-    private func answer(_ request: ClientRequest, _ place: Int) async -> Reply.Answer {
+    private func answer(_ request: ClientRequest, _ index: Int) async -> Reply.Answer {
         let response: HTTPResponse
         do throws(ClientError) {
-            response = try await client.sendOnce(request, to: place).response
+            response = try await client.sendOnce(request, to: index).response
         } catch {
             return .unknown("\(request.method) \(request.target): \(error)")
         }
         let text = response.bodyText
-        if response.status == 503 { return .unknown("\(client.endpoints[place]): 503 \(text)") }
+        if response.status == 503 { return .unknown("\(client.endpoints[index]): 503 \(text)") }
         do throws(JSONError) {
             return .answered(status: response.status, body: try JSONValue.parse(response.bodyBytes), text: text)
         } catch {

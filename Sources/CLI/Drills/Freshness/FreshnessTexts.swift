@@ -1,20 +1,21 @@
-// Texts that resemble each other: a small vocabulary by topics, and in each text one word that stands nowhere else.
+// Generates similar texts from a small vocabulary grouped by topic. Each text also contains one marker word.
 //
-// That word must be unique, because it is how the drill tells what a recall has to find from what it must not.
+// The marker must be unique, because the drill uses it to distinguish the memory that a recall must find from all
+// others.
 
-/// What a memory says.
+/// The title and content of a generated memory.
 struct FreshnessText: Hashable, Sendable {
     var title: String
     var content: String
-    /// The word of the content that no other text has.
+    /// The word in the content that appears in no other text.
     var mark: String
 
-    /// What a node embeds of a memory, so that its cosine with this is 1.
+    /// The text that a node embeds for this memory. A query with this text has a cosine similarity of 1.
     var whole: String { title + " " + content }
     var words: [String] { content.split(separator: " ").map(String.init) }
 }
 
-/// One client's texts; those of two clients differ by their numbers.
+/// Generates one client's texts. The marker words contain the client's number, so no two clients produce the same text.
 struct FreshnessTexts: Sendable {
     private enum Length {
         static let ofTopic = 7
@@ -64,7 +65,8 @@ struct FreshnessTexts: Sendable {
         return words
     }
 
-    /// Letters and digits, so that every tokenizer takes it for one word or its pieces, and no word is a form of it.
+    /// Returns a new marker word. It consists of letters and digits, so tokenizers treat it as one word (or its
+    /// subwords) and no other word stems to it.
     private mutating func mark() -> String {
         count += 1
         return "k\(client)x\(count)"
@@ -103,16 +105,17 @@ struct FreshnessTexts: Sendable {
     ]
 }
 
-/// One text of this kind by its number, for others who have to tell recall's answers apart.
+/// A generated text identified by a number, for code outside the drill that needs to tell recall results apart.
 public struct VariedText: Sendable {
     public let title: String
     public let content: String
-    /// What a node embeds of a memory that says this.
+    /// The text that a node embeds for a memory with this title and content.
     public let whole: String
 
-    /// - Parameter number: a number that no other text has.
+    /// - Parameter number: A number that is unique to this text.
     public init(_ number: Int, seed: UInt64) {
-        // Not by the generator's own step, or neighbours would have the same words.
+        // The multiplier differs from the generator's own increment. Otherwise consecutive numbers would yield the same
+        // words.
         var random = SeededGenerator(seed: seed ^ UInt64(truncatingIfNeeded: number) &* 0xd134_2543_de82_ef95)
         var texts = FreshnessTexts(client: number)
         let text = texts.next(&random)
@@ -126,6 +129,6 @@ extension SeededGenerator {
     /// Returns a random number in `0..<count`.
     mutating func below(_ count: Int) -> Int { Int(next() % UInt64(count)) }
 
-    /// True in so many of a hundred draws.
+    /// Returns true with a probability of `percent` %.
     mutating func chance(_ percent: Int) -> Bool { below(100) < percent }
 }

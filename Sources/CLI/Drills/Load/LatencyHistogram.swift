@@ -1,9 +1,9 @@
-/// Counts latencies in bounded memory, whatever the length of the run.
+/// A latency histogram whose memory use is independent of the length of the run.
 ///
-/// Buckets are exact below 256 and at most 1/128 wide relative to their value above, so a quantile is off by less than
-/// 0.8 %.
+/// Buckets are exact below 256. Above that, a bucket's width is at most 1/128 of its value, so the error of a quantile
+/// is less than 0.8 %.
 struct LatencyHistogram: Sendable {
-    /// Sub-buckets of every power of two.
+    /// The number of buckets for each power of two.
     private static let stepsPerOctave = 128
     private static let octaves = 40
     private var counts: [UInt64]
@@ -18,8 +18,8 @@ struct LatencyHistogram: Sendable {
         total += 1
     }
 
-    /// The smallest latency that at least `quantile` (0…1) of all samples do not exceed, up to the width of its bucket;
-    /// 0 without samples.
+    /// Returns the latency at `quantile` (0…1), rounded down to the lower bound of its bucket, or 0 if there are no
+    /// samples.
     func microseconds(at quantile: Double) -> UInt64 {
         guard total > 0 else { return 0 }
         let wanted = max(1, UInt64((quantile * Double(total)).rounded(.up)))
@@ -33,7 +33,7 @@ struct LatencyHistogram: Sendable {
 
     static func bucket(of value: UInt64) -> Int {
         guard value >= UInt64(2 * stepsPerOctave) else { return Int(value) }
-        // The value shifted down until it lies in 128..<256, and how often that took.
+        // The number of right shifts that bring the value into 128..<256.
         let shift = UInt64.bitWidth - value.leadingZeroBitCount - 8
         return shift * stepsPerOctave + Int(value >> UInt64(shift))
     }

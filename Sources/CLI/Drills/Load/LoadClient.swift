@@ -1,20 +1,21 @@
 import Client
 import NIOCore
 
-/// One closed-loop client: a connection, one request under way, and what came of them.
+/// One closed-loop load client, with one connection and at most one request in flight.
 ///
-/// The client is confined to one event loop. It never retries, so every failed request shows in the report.
+/// The client is confined to one event loop. It never retries, so every failed request appears in the report.
 final class LoadClient {
-    /// What all clients of a run share; on the same event loop.
+    /// The state that all clients of a run share. It is confined to their common event loop.
     final class Run {
         let options: LoadOptions
-        /// Latencies count for operations that end within these; moved once, when all clients are connected.
+        /// The measurement window: only operations that finish within it are counted. It is set once all clients are
+        /// connected.
         var countsFrom = NIODeadline.distantFuture
         var countsUntil = NIODeadline.distantFuture
         var histogram = LatencyHistogram()
         var errors: UInt64 = 0
         var firstError: String?
-        /// Next key of a fill.
+        /// The next key to write in a fill operation.
         var nextKey = 0
 
         init(options: LoadOptions) { self.options = options }
@@ -25,7 +26,7 @@ final class LoadClient {
         }
     }
 
-    /// After an error the client waits a little, so that a node that refuses is not asked a hundred thousand times.
+    /// The pause after an error, which keeps the client from flooding a node that rejects its requests.
     private static let pauseAfterError = TimeAmount.milliseconds(20)
 
     private let run: Run
@@ -34,7 +35,7 @@ final class LoadClient {
     private var requests: LoadRequests
     private var connection: HTTPConnection?
     private var finished: (() -> Void)?
-    /// When the request under way was sent; nil between requests.
+    /// When the request in flight was sent, or nil between requests.
     private(set) var sentAt: NIODeadline?
 
     init(run: Run, endpoint: Endpoint, eventLoop: any EventLoop, number: Int, ids: [String]) {
@@ -64,7 +65,7 @@ final class LoadClient {
         next()
     }
 
-    /// The request under way has waited too long: its connection ends, and with it the request.
+    /// Fails a timed-out request by closing its connection.
     func abandon() { connection?.close() }
 
     private func next() {
@@ -80,7 +81,7 @@ final class LoadClient {
         }
     }
 
-    /// - Returns: nil when a fill has no keys left; a key of nil leaves the choice to the generator.
+    /// - Returns: Nil if a fill has no keys left. Otherwise the key to use, where a nil key means a random one.
     private func nextKey() -> (key: Int?, Void)? {
         guard run.options.operation.isFill else { return (nil, ()) }
         guard run.nextKey < run.options.keys else { return nil }

@@ -5,13 +5,14 @@ import NIOCore
 import NIOPosix
 import Posix
 
-/// Runs closed-loop clients against a cluster and reports what they saw.
+/// Runs closed-loop clients against a cluster and reports throughput and latency.
 ///
-/// All clients share one event loop, because the loader runs on the cores it measures. A run looks up ids, connects all
-/// clients and warms up before it counts anything.
+/// All clients share one event loop, because the generator competes for the same cores as the nodes that it measures. A
+/// run looks up IDs, connects all clients and warms up before it counts anything.
 public enum LoadGenerator {
-    /// - Returns: the counts and quantiles of the measured time; for a fill, of the whole fill.
-    /// - Throws: an option out of its limits, a node that cannot be reached, or a run in which nothing succeeded.
+    /// Validates the options and performs one load run.
+    /// - Returns: The counts and quantiles of the measurement window, or of the whole run for a fill.
+    /// - Throws: If an option is out of range, a node is unreachable, or no operation succeeded.
     public static func run(_ options: LoadOptions) async throws(ToolError) -> LoadReport {
         try options.validate()
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
@@ -24,7 +25,7 @@ public enum LoadGenerator {
         do {
             try await group.shutdownGracefully()
         } catch {
-            throw ToolError("cannot end the loader's event loop: \(error)")
+            throw ToolError("cannot shut down the load generator's event loop: \(error)")
         }
         return try result.get()
     }
@@ -41,7 +42,7 @@ public enum LoadGenerator {
         do {
             report = try await promise.futureResult.get()
         } catch {
-            throw ToolError("cannot load the cluster: \(error)")
+            throw ToolError("cannot run the load against the cluster: \(error)")
         }
         guard report.operations > 0 else {
             throw ToolError("no operation succeeded; the first error: \(report.firstError ?? "none")")
@@ -49,7 +50,7 @@ public enum LoadGenerator {
         return report
     }
 
-    /// The ids of stored memories of the load's namespace, at most `keys`.
+    /// Lists the IDs of up to `options.keys` memories in the load namespace.
     private static func memoryIDs(
         _ options: LoadOptions, on eventLoop: any EventLoop
     ) async throws(ToolError) -> [String] {
@@ -65,11 +66,11 @@ public enum LoadGenerator {
                 )
                 if let key = ClientOptions().apiKey { request.headers.append(.init("X-API-Key", key)) }
                 let bytes = try request.encoded(for: connection.endpoint)
-                let answer = try await connection.exchange(bytes, timeout: .seconds(30)).get()
-                guard answer.status == 200 else {
-                    throw ToolError("cannot list memories: \(answer.status): \(answer.bodyText.prefix(200))")
+                let response = try await connection.exchange(bytes, timeout: .seconds(30)).get()
+                guard response.status == 200 else {
+                    throw ToolError("cannot list memories: \(response.status): \(response.bodyText.prefix(200))")
                 }
-                let memories = try JSONValue.parse(answer.bodyBytes)["memories"]?.arrayValue ?? []
+                let memories = try JSONValue.parse(response.bodyBytes)["memories"]?.arrayValue ?? []
                 ids.append(contentsOf: memories.compactMap { $0["id"]?.stringValue })
                 if memories.count < pageSize { break }
             }
@@ -80,14 +81,16 @@ public enum LoadGenerator {
         }
         guard !ids.isEmpty else {
             throw ToolError(
-                "there are no memories in namespace '\(LoadRequests.namespace)' to get; store some with --op fill-memory"
+                """
+                there are no memories in namespace '\(LoadRequests.namespace)' to get; store some with --op fill-memory
+                """
             )
         }
         return Array(ids.prefix(options.keys))
     }
 }
 
-/// One run on its event loop.
+/// Coordinates the clients of one run on their event loop.
 private final class LoadSession {
     private let run: LoadClient.Run
     private let ids: [String]
@@ -134,7 +137,7 @@ private final class LoadSession {
         }
     }
 
-    /// One look a second at all requests under way is cheaper than a timer for each.
+    /// Checks all requests in flight for timeouts once a second, which is cheaper than a timer per request.
     private func sweep() {
         eventLoop.scheduleTask(in: .seconds(1)) {
             guard self.running > 0 else { return }

@@ -1,16 +1,14 @@
-// What a load run is asked to do.
-
 import Client
 import ClusterTools
 import Posix
 
-/// One kind of request. A run sends only one kind, so that its latencies mean one thing.
+/// The kind of request to send. A run sends only one kind, so that its latencies are comparable.
 public enum LoadOperation: String, Sendable, CaseIterable {
     /// `POST /api/v1/memories`: title and content, keys chosen uniformly.
     case memory
-    /// `PUT /cluster/v1/registers/{key}`: a value of the small table, keys chosen uniformly.
+    /// `PUT /cluster/v1/registers/{key}`: sets a register, keys chosen uniformly.
     case register
-    /// `GET /api/v1/memories/{id}`, linearizable, ids chosen uniformly among those that `fillMemory` left.
+    /// `GET /api/v1/memories/{id}`, linearizable, IDs chosen uniformly among those that `fillMemory` stored.
     case getMemory = "get-memory"
     /// `GET /cluster/v1/registers/{key}`, linearizable.
     case getRegister = "get-register"
@@ -19,26 +17,27 @@ public enum LoadOperation: String, Sendable, CaseIterable {
     /// Sets every register of the key space once, then ends.
     case fillRegister = "fill-register"
 
-    /// Whether the run ends when every key was written once, and not by the clock.
+    /// Whether the run ends once every key has been written, instead of after a fixed time.
     public var isFill: Bool { self == .fillMemory || self == .fillRegister }
 }
 
+/// The targets, workload and duration of a load run.
 public struct LoadOptions: Hashable, Sendable {
-    /// Clients are spread over these evenly, one connection each.
+    /// The nodes to send requests to. Clients are distributed evenly over them, with one connection each.
     public var endpoints: [Endpoint]
-    /// Closed-loop clients, 1…4096: each sends its next request when it has the answer to the one before.
+    /// The number of closed-loop clients, 1…4096. Each sends its next request after it receives the previous response.
     public var clients: Int
-    /// Measured time. A fill takes as long as it takes, at most this.
+    /// The duration of the measurement. For a fill, this is only an upper limit.
     public var seconds: Double
-    /// Time before it that is not counted.
+    /// The time before the measurement during which operations are not counted.
     public var warmupSeconds: Double
     public var operation: LoadOperation
-    /// Bytes of content or value.
+    /// The size of each memory's content or register's value.
     public var sizeBytes: Int
     /// Size of the key space.
     public var keys: Int
-    /// Words of common vocabulary in every title, beside the one that is unique. Each makes the search for similar
-    /// titles that comes with a store look at all memories that share it.
+    /// The number of words from a shared vocabulary in each title, in addition to its unique word. Each one makes a
+    /// store's search for similar titles examine all memories that contain that word.
     public var titleWords: Int
     public var seed: UInt64
     /// Seconds after which an operation counts as an error.
@@ -67,7 +66,8 @@ public struct LoadOptions: Hashable, Sendable {
         self.timeoutSeconds = timeoutSeconds
     }
 
-    /// - Throws: an error that names the option and its limits.
+    /// Checks that every option is within its limits.
+    /// - Throws: An error that names the option and its limits.
     public func validate() throws(ToolError) {
         func require(_ isRight: Bool, _ text: String) throws(ToolError) {
             if !isRight { throw ToolError(text) }

@@ -1,15 +1,15 @@
 import JSON
 
-/// What a load run saw.
+/// The throughput, latencies and errors of a load run.
 ///
-/// Its JSON has the same shape as that of the etcd loader, so that the two can be compared.
+/// Its JSON has the same shape as that of the etcd load generator, so that the two can be compared.
 public struct LoadReport: Hashable, Sendable {
     public var operation: LoadOperation
     public var clients: Int
     public var sizeBytes: Int
     /// Operations that succeeded within the measured time.
     public var operations: UInt64
-    /// Operations that failed within it: connection lost, time-out, or a status that is not 2xx.
+    /// Operations that failed within the measured time: a lost connection, a timeout or a status other than 2xx.
     public var errors: UInt64
     public var perSecond: Double
     public var p50Microseconds: UInt64
@@ -17,7 +17,7 @@ public struct LoadReport: Hashable, Sendable {
     public var p999Microseconds: UInt64
     public var firstError: String?
 
-    /// One line, keys as in bench/etcd.
+    /// The report as one line of JSON, with the same keys as in bench/etcd.
     public var jsonLine: String {
         var writer = JSONWriter(capacity: 256)
         writer.beginObject()

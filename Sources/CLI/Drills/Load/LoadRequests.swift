@@ -1,12 +1,7 @@
-// Makes the requests of a load run: the same seed gives every client the same sequence.
-//
-// The loader shares its cores with what it measures and has to be cheap, so heads are built once and bodies are
-// appended to them.
-
 import Client
 import NIOCore
 
-/// A small generator that is the same on every platform (splitmix64).
+/// A small seeded random number generator (splitmix64) that yields the same sequence on every platform.
 struct SeededGenerator: RandomNumberGenerator, Sendable {
     private var state: UInt64
     init(seed: UInt64) { state = seed }
@@ -19,6 +14,10 @@ struct SeededGenerator: RandomNumberGenerator, Sendable {
     }
 }
 
+/// Generates the requests of one load client. The same seed always gives a client the same sequence.
+///
+/// The load generator shares its cores with the nodes that it measures and must be cheap, so requests are written
+/// directly into byte buffers.
 struct LoadRequests {
     static let namespace = "load"
 
@@ -39,7 +38,7 @@ struct LoadRequests {
         generator = SeededGenerator(seed: options.seed &* 1_000_003 &+ UInt64(client))
     }
 
-    /// - Parameter key: which key; nil chooses one uniformly.
+    /// - Parameter key: The key to use, or nil to choose one uniformly.
     mutating func next(key chosen: Int?) -> ByteBuffer {
         switch options.operation {
         case .memory, .fillMemory:
@@ -78,7 +77,8 @@ struct LoadRequests {
         return buffer
     }
 
-    /// A title that is unique to the key, and words up to the size asked for. Nothing in it needs escaping.
+    /// Builds a JSON body with a title unique to the key and random content of the requested size. No part of it needs
+    /// escaping.
     private mutating func memoryBody(_ key: Int) -> [UInt8] {
         var body: [UInt8] = []
         body.reserveCapacity(options.sizeBytes + 96)
@@ -102,7 +102,7 @@ struct LoadRequests {
             body.append(UInt8(ascii: " "))
         }
         body.removeLast(body.count - end)
-        // Content may not be blank, not even at a size of one.
+        // Content must not be only whitespace, even at a size of one byte.
         body[end - 1] = UInt8(ascii: "x")
     }
 }

@@ -3,18 +3,20 @@ import ClusterTools
 import JSON
 import Posix
 
-/// How long each kind of request takes on a store of a given size: one client, one request at a time, against real
-/// nodes.
+/// Measures the latency of each kind of API request on a store of a given size, with one client that sends one request
+/// at a time to real nodes.
 ///
-/// The kinds and budgets are those that v0.6.3 publishes for its in-process calls; here each is an HTTP request, and
-/// each read is linearizable. The measurement writes its own data, so do not run it on a cluster that is in use.
+/// The request kinds and budgets are those that v0.6.3 publishes for its in-process calls. Here each is an HTTP
+/// request, and each read is linearizable. The measurement writes its own data, so do not run it on a cluster that is
+/// in use.
 public struct SurfaceMeasurement: Sendable {
+    /// The latency percentiles of one kind of request.
     public struct Row: Sendable {
         public var name: String
         public var p50Microseconds: UInt64
         public var p95Microseconds: UInt64
         public var p99Microseconds: UInt64
-        /// Milliseconds that v0.6.3 allows at p95 and p99; nil where it names none.
+        /// The p95 and p99 budgets of v0.6.3 in milliseconds, or nil if it publishes none.
         public var budget: (p95: Int, p99: Int)?
     }
     private static let iterations = 200
@@ -25,7 +27,7 @@ public struct SurfaceMeasurement: Sendable {
     private let client: MemoryClient
     private let memories: Int
 
-    /// - Parameter memories: how many there are to be, 1 000 at least.
+    /// - Parameter memories: The number of memories to store before measuring, from 1,000 to 1,000,000.
     public init(_ endpoints: [Endpoint], memories: Int) throws(ToolError) {
         guard (1_000...1_000_000).contains(memories) else {
             throw ToolError("memories must be 1000 to 1000000 (got \(memories))")
@@ -34,6 +36,7 @@ public struct SurfaceMeasurement: Sendable {
         self.memories = memories
     }
 
+    /// Fills the store and then measures each kind of request in turn.
     public func run(progress: (String) -> Void) async throws(ToolError) -> [Row] {
         try await fill(progress)
         var rows: [Row] = []
@@ -45,6 +48,7 @@ public struct SurfaceMeasurement: Sendable {
         return rows
     }
 
+    /// Formats the results as a Markdown table.
     public static func table(_ rows: [Row], memories: Int) -> String {
         func milliseconds(_ value: UInt64) -> String {
             let hundredths = (value + 5) / 10
@@ -65,7 +69,8 @@ public struct SurfaceMeasurement: Sendable {
 
     // MARK: data
 
-    /// Memories of eighty bytes or so in fifty namespaces; the first of them in stars of four links and chains of five.
+    /// Stores memories of about 80 bytes in 50 namespaces. The first ones are linked in stars of four links and chains
+    /// of five links.
     private func fill(_ progress: (String) -> Void) async throws(ToolError) {
         for start in stride(from: 0, to: memories, by: Self.batch) {
             let rows = (start..<min(memories, start + Self.batch)).map(Self.memory)
@@ -102,9 +107,9 @@ public struct SurfaceMeasurement: Sendable {
     }
 
     private func post(_ target: String, _ body: JSONValue) async throws(ToolError) {
-        let answer = try await send(ClientRequest(method: "POST", target: target, body: body.encoded()))
-        guard (200..<300).contains(answer.status) else {
-            throw ToolError("\(target) answers \(answer.status): \(answer.bodyText)")
+        let response = try await send(ClientRequest(method: "POST", target: target, body: body.encoded()))
+        guard (200..<300).contains(response.status) else {
+            throw ToolError("\(target) returned \(response.status): \(response.bodyText)")
         }
     }
 
@@ -162,7 +167,7 @@ public struct SurfaceMeasurement: Sendable {
         return Self.row(name, budget, histogram)
     }
 
-    /// Each approval is of a write that was queued just before, whose queueing is not counted.
+    /// Measures approvals. Each approves a write that was queued just before; the time to queue it is not counted.
     private func measureApprovals() async throws(ToolError) -> Row {
         var histogram = LatencyHistogram()
         for number in 0..<Self.warmups + Self.iterations {
@@ -176,7 +181,9 @@ public struct SurfaceMeasurement: Sendable {
             } catch {
                 pending = nil
             }
-            guard let pending else { throw ToolError("a governed write is answered \(queued.status)") }
+            guard let pending else {
+                throw ToolError("a write that needs approval returned \(queued.status) without a pending id")
+            }
             let took = try await timed(ClientRequest(method: "POST", target: "/api/v1/pending/\(pending)/approve"))
             if number >= Self.warmups { histogram.add(microseconds: took) }
         }
@@ -195,7 +202,7 @@ public struct SurfaceMeasurement: Sendable {
         let response = try await send(request)
         let took = (ContinuousClock.now - began).components
         guard (200..<300).contains(response.status) else {
-            throw ToolError("\(request.target) answers \(response.status): \(response.bodyText)")
+            throw ToolError("\(request.target) returned \(response.status): \(response.bodyText)")
         }
         return UInt64(took.seconds) * 1_000_000 + UInt64(took.attoseconds / 1_000_000_000_000)
     }

@@ -1,19 +1,19 @@
 import Client
 import ClusterTools
 
-/// A write that a node said is done: from then on it may never be missing.
+/// A write that a node acknowledged, and that must therefore never be lost.
 ///
-/// The record holds what is needed to check that later, and to send the same request again.
+/// The record holds the data needed to verify the write later and to resend the same request.
 public struct AcknowledgedMemory: Hashable, Sendable {
     public var id: String
     public var namespace: String
     public var title: String
     public var content: String
     public var idempotencyKey: String
-    /// The row's version at the acknowledgement, when the node named it. It moves only when the row is written again,
-    /// so a write that was applied twice shows here.
+    /// The row's version in the acknowledgement, if the node sent one. The version changes only when the row is written
+    /// again, so it reveals a write that was applied twice.
     public var entityTag: String?
-    /// The node that acknowledged.
+    /// The node that acknowledged the write.
     public var endpoint: Endpoint
 
     public init(
@@ -29,6 +29,7 @@ public struct AcknowledgedMemory: Hashable, Sendable {
         self.endpoint = endpoint
     }
 
+    /// Creates the record from a store request and the node's receipt for it.
     public init(receipt: StoreReceipt, request: StoreRequest) {
         self.init(
             id: receipt.id, namespace: receipt.namespace, title: request.title, content: request.content,

@@ -1,11 +1,9 @@
 import Client
 import ClusterTools
 
-/// The comparisons themselves, without any I/O.
-///
-/// They define when a write counts as lost, changed or duplicated.
+/// The pure comparison functions, which define when a write counts as lost, changed or duplicated.
 extension ClusterVerifier {
-    /// One acknowledged memory against what a node has under its id.
+    /// Compares an acknowledged memory with the row that a node returned for its ID.
     static func compare(
         _ memory: AcknowledgedMemory, _ found: MemoryWithLinks?, endpoint: Endpoint
     ) -> [VerificationReport.Violation] {
@@ -17,7 +15,7 @@ extension ClusterVerifier {
             ("namespace", memory.namespace, found.memory.namespace), ("title", memory.title, found.memory.title),
             ("content", memory.content, found.memory.content),
         ]
-        // Byte for byte: Swift's == would call different encodings of one character equal.
+        // Compare bytes, because Swift's == treats canonically equivalent Unicode strings as equal.
         for (field, expected, actual) in fields where !expected.utf8.elementsEqual(actual.utf8) {
             violations.append(.different(endpoint: endpoint, id: memory.id, title: memory.title, field: field))
         }
@@ -29,7 +27,8 @@ extension ClusterVerifier {
         return violations
     }
 
-    /// All rows of one namespace on one node against what was written to it.
+    /// Compares all rows of one namespace on one node with the writes to that namespace. `maybe` holds the titles of
+    /// writes whose outcome is unknown.
     static func compare(
         rows: [MemoryRecord], acknowledged: [AcknowledgedMemory], maybe: Set<String>, endpoint: Endpoint
     ) -> [VerificationReport.Violation] {
@@ -44,14 +43,15 @@ extension ClusterVerifier {
         for (title, count) in counts.sorted(by: { $0.key < $1.key }) where count > 1 {
             violations.append(.doubled(endpoint: endpoint, title: title, rows: count))
         }
-        // Absent from the listing but present under its id would be a broken index: a loss all the same.
+        // A memory that is readable by ID but absent from the listing indicates a broken index, and also counts as
+        // lost.
         for memory in acknowledged where counts[memory.title] == nil {
             violations.append(.missing(endpoint: endpoint, id: memory.id, title: memory.title))
         }
         return violations
     }
 
-    /// Ids that were acknowledged for more than one title.
+    /// Returns a violation for each ID that was acknowledged for more than one title.
     static func sharedIDs(_ acknowledged: [AcknowledgedMemory]) -> [VerificationReport.Violation] {
         Dictionary(grouping: acknowledged, by: \.id)
             .map { id, memories in (id, Set(memories.map(\.title))) }

@@ -3,20 +3,20 @@ import ClusterTools
 import JSON
 import Posix
 
-/// Checks every node against what was acknowledged, through its public API only.
+/// Checks every node against the acknowledged writes, using only the public API.
 ///
-/// The demo and the drills use it to show that nothing was lost, changed or applied twice, and that all states are
-/// equal. It never writes, and uses stale reads so that each node answers from its own state.
+/// The demo and the drills use it to show that nothing was lost, changed or applied twice, and that all nodes have the
+/// same state. It never writes, and it uses stale reads so that each node responds from its own state.
 public struct ClusterVerifier: Sendable {
-    /// Rows of one page of a listing; what the contract allows at most.
+    /// The page size for listings, which is the largest that the API allows.
     private static let pageRows = 1000
 
     private let watcher: ClusterWatcher
     private let settleLimit: Duration
 
     /// - Parameters:
-    ///   - endpoints: every node of the cluster.
-    ///   - settleLimit: how long the nodes may take to reach the same applied index.
+    ///   - endpoints: Every node of the cluster.
+    ///   - settleLimit: How long the nodes may take to reach the same applied index.
     public init(_ endpoints: [Endpoint], settleLimit: Duration = .seconds(60)) {
         watcher = ClusterWatcher(endpoints: endpoints)
         self.settleLimit = settleLimit
@@ -24,9 +24,10 @@ public struct ClusterVerifier: Sendable {
 
     private var client: MemoryClient { watcher.client }
 
+    /// Waits for the nodes to converge, then checks each node's rows and compares their digests.
     /// - Parameters:
-    ///   - acknowledged: every write that was acknowledged; each title was written by one request.
-    ///   - unacknowledgedTitles: writes whose outcome nobody knows; they may be there or not, once.
+    ///   - acknowledged: Every acknowledged write. Each title must have been written by only one request.
+    ///   - unacknowledgedTitles: The titles of writes whose outcome is unknown. Each may be present at most once.
     public func verify(
         acknowledged: [AcknowledgedMemory], unacknowledgedTitles: Set<String> = []
     ) async -> VerificationReport {
@@ -58,21 +59,21 @@ public struct ClusterVerifier: Sendable {
         return report
     }
 
-    /// Waits until all nodes have applied the same index, which is everything that is committed.
-    /// - Returns: a finding per node, without rows yet; digests may differ, which is for the caller to judge.
+    /// Waits until all nodes have applied all committed entries and are at the same index.
+    /// - Returns: One finding per node, without row counts. The caller must check whether the digests match.
     public func settle() async throws(ToolError) -> [VerificationReport.NodeFinding] {
-        let sights = try await watcher.wait(for: "all nodes at one applied index", within: settleLimit) { sights in
-            let reports = sights.compactMap(\.report)
-            guard reports.count == sights.count, ClusterWatcher.leader(sights) != nil, let first = reports.first
+        let results = try await watcher.wait(for: "all nodes at one applied index", within: settleLimit) { results in
+            let reports = results.compactMap(\.report)
+            guard reports.count == results.count, ClusterWatcher.leader(results) != nil, let first = reports.first
             else { return false }
-            // A digest belongs to its index: they are compared only when nothing is left to apply anywhere.
+            // Digests are comparable only at the same index, so wait until no node has entries left to apply.
             return reports.allSatisfy {
                 $0.appliedIndex == first.appliedIndex && $0.commitIndex == first.appliedIndex
                     && $0.lastIndex == first.appliedIndex
             }
         }
-        return zip(client.endpoints, sights).compactMap { endpoint, sight in
-            guard let report = sight.report else { return nil }
+        return zip(client.endpoints, results).compactMap { endpoint, result in
+            guard let report = result.report else { return nil }
             return VerificationReport.NodeFinding(
                 endpoint: endpoint, nodeID: report.nodeID, appliedIndex: report.appliedIndex, digest: report.digest,
                 rows: 0)
@@ -124,8 +125,8 @@ public struct ClusterVerifier: Sendable {
             let request = ClientRequest(
                 method: "GET", target: "/api/v1/memories" + query.text,
                 headers: [ClientRequest.Header("X-Consistency", ReadLevel.stale.rawValue)])
-            let answer = try await client.sendOnce(request, to: index)
-            let page = try client.page(from: answer, member: "memories")
+            let result = try await client.sendOnce(request, to: index)
+            let page = try client.page(from: result, member: "memories")
             rows += page.memories
             if page.memories.count < ClusterVerifier.pageRows { return rows }
         }

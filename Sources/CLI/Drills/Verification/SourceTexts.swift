@@ -1,28 +1,30 @@
 import ClusterTools
-/// Real text for the demo: what this machine says about its own packages, or else its documentation.
-///
-/// The texts are cut and cleaned, but never generated.
 import Foundation
 import Posix
 
+/// The title and content of one memory that the demo stores.
 public struct SourceText: Hashable, Sendable {
     public var title: String
     public var content: String
 }
 
+/// Real text for the demo: the descriptions of this machine's installed packages, or else its documentation.
+///
+/// The texts are split and cleaned, but never generated.
 public struct SourceTexts: Hashable, Sendable {
-    /// What the texts are, as in "package descriptions".
+    /// A plural noun phrase for the texts, such as "package descriptions".
     public var kind: String
     public var texts: [SourceText]
-    /// Questions that these texts can answer.
+    /// Example recall queries that match some of these texts.
     public var questions: [String]
 
     private static let outputBytesMax = 16 << 20
     private static let contentBytesMax = 8192
     private static let textsMin = 30
 
-    /// - Parameter count: how many are wanted; fewer come when the machine has no more.
-    /// - Throws: `ToolError` when it has hardly any.
+    /// Collects texts from this machine, preferring package descriptions.
+    /// - Parameter count: The number of texts wanted. Fewer are returned if the machine has no more.
+    /// - Throws: `ToolError` if too few texts are found.
     public static func find(_ count: Int) throws(ToolError) -> SourceTexts {
         let packages = packageDescriptions(count)
         if packages.count >= min(count, 100) {
@@ -42,7 +44,7 @@ public struct SourceTexts: Hashable, Sendable {
             questions: ["free software license", "copyright holders and contributors", "how to install and configure"])
     }
 
-    /// dpkg's own descriptions, one per installed package.
+    /// Returns the dpkg description of each installed package, up to `count`.
     static func packageDescriptions(_ count: Int) -> [SourceText] {
         let format = "${binary:Package}\u{1f}${Description}\u{1e}"
         guard
@@ -59,7 +61,7 @@ public struct SourceTexts: Hashable, Sendable {
         return texts
     }
 
-    /// Paragraphs of the text files below the usual places.
+    /// Returns up to `count` paragraphs from the text files under `roots`.
     static func documentation(
         _ count: Int, roots: [String] = ["docs", "README.md", "/usr/share/common-licenses", "/usr/share/doc"]
     ) -> [SourceText] {
@@ -87,7 +89,7 @@ public struct SourceTexts: Hashable, Sendable {
         do {
             data = try handle.read(upToCount: 1 << 20) ?? Data()
         } catch {
-            // A directory or an unreadable file has no paragraphs; there are others.
+            // Skip directories and unreadable files; other files can supply the text.
             return []
         }
         guard let text = cleaned(Array(data), bytesMax: data.count) else { return [] }
@@ -99,7 +101,8 @@ public struct SourceTexts: Hashable, Sendable {
         return texts
     }
 
-    /// Text a memory may hold: valid UTF-8, no control characters but newline and tab, not blank, bounded.
+    /// Converts bytes to text that a memory may hold, removing control characters except newline and tab. Returns nil
+    /// if the input is invalid UTF-8, too long or only whitespace.
     private static func cleaned(_ bytes: [UInt8], bytesMax: Int = contentBytesMax) -> String? {
         guard bytes.count <= bytesMax, let text = String(validating: bytes, as: UTF8.self) else { return nil }
         let scalars = text.unicodeScalars.filter { scalar in

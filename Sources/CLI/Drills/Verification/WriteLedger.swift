@@ -2,9 +2,9 @@ import Client
 import ClusterTools
 import Synchronization
 
-/// What was written, what was acknowledged, and when, by any number of writers at once.
+/// A thread-safe record of the acknowledged and failed writes of a drill, and their timing.
 ///
-/// Verification starts from this record, so a write counts as acknowledged only once a node has said so.
+/// Verification relies on this record, so a write is recorded as acknowledged only after a node has confirmed it.
 public final class WriteLedger: Sendable {
     private struct State {
         var acknowledged: [AcknowledgedMemory] = []
@@ -30,13 +30,13 @@ public final class WriteLedger: Sendable {
 
     public var acknowledged: [AcknowledgedMemory] { state.withLock { $0.acknowledged } }
     public var count: Int { state.withLock { $0.acknowledged.count } }
-    /// Writes whose outcome nobody knows.
+    /// The titles of writes whose outcome is unknown.
     public var unacknowledgedTitles: Set<String> { state.withLock { $0.unacknowledgedTitles } }
     public var failures: [String] { state.withLock { $0.failures } }
     /// The time from the kill to the first acknowledgement of a write that began after it.
     public var timeToNextAcknowledgement: Duration? { state.withLock { $0.firstAfterKill } }
 
-    /// The longest time from a write's beginning to its acknowledgement since this was last asked.
+    /// Returns the highest write latency since the previous call.
     public func takeLongest() -> Duration {
         state.withLock { state in
             defer { state.longest = .zero }
@@ -44,12 +44,13 @@ public final class WriteLedger: Sendable {
         }
     }
 
+    /// Records an acknowledged write and resumes the tasks that were waiting for this many writes.
     public func acknowledge(_ memory: AcknowledgedMemory, begunAt: ContinuousClock.Instant) {
         let due = state.withLock { state -> [CheckedContinuation<Bool, Never>] in
             state.acknowledged.append(memory)
             state.longest = max(state.longest, ContinuousClock().now - begunAt)
-            // A write that was under way at the kill may have been committed before it: only later ones show that the
-            // cluster works again.
+            // A write that was in flight at the kill may have been committed before it. Only writes that began later
+            // show that the cluster has recovered.
             if let killedAt = state.killedAt, state.firstAfterKill == nil, begunAt >= killedAt {
                 state.firstAfterKill = ContinuousClock().now - killedAt
             }
@@ -58,7 +59,7 @@ public final class WriteLedger: Sendable {
         for continuation in due { continuation.resume(returning: true) }
     }
 
-    /// A write ended without an acknowledgement.
+    /// Records a write that ended without an acknowledgement.
     public func giveUp(title: String, reason: String) {
         state.withLock { state in
             state.unacknowledgedTitles.insert(title)
@@ -66,7 +67,7 @@ public final class WriteLedger: Sendable {
         }
     }
 
-    /// The moment just before the signal is sent.
+    /// Records the time of the kill. Call it just before sending the signal.
     public func markKill() {
         state.withLock { state in
             state.killedAt = ContinuousClock().now
@@ -74,7 +75,7 @@ public final class WriteLedger: Sendable {
         }
     }
 
-    /// No writer will acknowledge anything any more: whoever waits is let go.
+    /// Records that all writers have stopped, and resumes every waiting task.
     public func markWritersEnded() {
         let waiting = state.withLock { state -> [CheckedContinuation<Bool, Never>] in
             state.writersEnded = true
@@ -84,17 +85,17 @@ public final class WriteLedger: Sendable {
         for continuation in waiting { continuation.resume(returning: false) }
     }
 
-    /// Waits until so many writes are acknowledged.
-    /// - Returns: false when the writers ended before.
+    /// Waits until `count` writes have been acknowledged.
+    /// - Returns: False if the writers stopped first.
     public func reached(_ count: Int) async -> Bool {
         await withCheckedContinuation { continuation in
-            let answer: Bool? = state.withLock { state in
+            let result: Bool? = state.withLock { state in
                 if state.acknowledged.count >= count { return true }
                 if state.writersEnded { return false }
                 state.waiters.append((count, continuation))
                 return nil
             }
-            if let answer { continuation.resume(returning: answer) }
+            if let result { continuation.resume(returning: result) }
         }
     }
 }

@@ -1,11 +1,11 @@
 import Foundation
 import JSON
 
-/// The programs that Mneme can enter itself into: where each keeps its MCP servers, and what an entry holds.
+/// The MCP clients that Mneme can add itself to, and the location of each one's configuration file.
 public enum AgentClient: String, CaseIterable, Sendable {
     case claude, codex, cursor, vscode
 
-    /// The file that holds for all projects of the user.
+    /// Returns the path of the user-wide configuration file, which applies to all projects.
     public func path(home: String, _ environment: [String: String]) -> String {
         let named = environment.filter { !$0.value.isEmpty }
         switch self {
@@ -17,19 +17,21 @@ public enum AgentClient: String, CaseIterable, Sendable {
     }
 }
 
+/// Mneme's entry in a client's list of MCP servers: the command, its arguments and its environment.
 public struct ServerEntry: Sendable {
     static let name = "mneme"
-    /// Clients drop most variables. Without these an agent would find another store or model than the person's shell.
+    /// Path variables that are copied into the entry. Clients drop most variables, and without these an agent would use
+    /// a different store or model than the user's shell.
     private static let passedOn = ["XDG_DATA_HOME", "XDG_CACHE_HOME", "MNEME_MODEL_DIR"]
-    /// These are passed on too, but name no path.
+    /// Variables that are also copied into the entry, but are not paths.
     private static let choices = ["MNEME_MODEL", "MNEME_RERANK"]
 
     var command: String
     public var arguments = ["mcp"]
     public var environment: [String: String]
 
-    /// The command is a whole path, because editors have another `PATH` than shells. A link in `PATH` is preferred to
-    /// the file behind it, because it stays when versions change.
+    /// Creates an entry whose command is an absolute path, because editors have a different `PATH` than shells. A
+    /// symlink in `PATH` is preferred to its target, because the link survives upgrades.
     public init(executable: String, _ environment: [String: String]) {
         let candidates = (environment["PATH"] ?? "").split(separator: ":").map { "\($0)/\(Self.name)" }
         let link = candidates.first {
@@ -48,13 +50,13 @@ public struct ServerEntry: Sendable {
         return #"{"type": "stdio", "command": \#(Self.quoted(command)), "args": \#(argumentList)\#(rest)}"#
     }
 
-    /// The values are written alike in JSON and TOML.
+    /// A key and its encoded value. The encoding is valid in both JSON and TOML.
     typealias Setting = (key: String, value: String)
     var settings: [Setting] { [("command", Self.quoted(command)), ("args", argumentList)] }
     var variables: [Setting] { environment.sorted { $0.key < $1.key }.map { ($0.key, Self.quoted($0.value)) } }
 
     private var argumentList: String { "[\(arguments.map(Self.quoted).joined(separator: ", "))]" }
 
-    /// A string of JSON is also one of TOML.
+    /// Quotes text as a JSON string, which is also a valid TOML string.
     private static func quoted(_ text: String) -> String { JSONValue.string(text).text }
 }

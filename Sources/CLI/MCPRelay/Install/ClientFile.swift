@@ -2,19 +2,21 @@ import ClusterTools
 import Foundation
 import Posix
 
-/// A client's configuration file. Only the bytes of Mneme's entry change; comments, order and line ends stay.
+/// Edits an MCP client's configuration file. Only Mneme's entry changes; comments, order and line endings are
+/// preserved.
 public struct ClientFile {
     private let client: AgentClient
     private let path: String
 
-    /// A link stays a link, because people keep such files in a repository.
+    /// Resolves symlinks, so that writing replaces the target and not the link. Users often link such files into a
+    /// repository.
     public init(_ client: AgentClient, path: String) {
         self.client = client
         self.path = URL(fileURLWithPath: path).resolvingSymlinksInPath().path
     }
 
-    /// The text that would go and come; nil when nothing would change.
-    /// - Parameter entry: nil removes it.
+    /// Returns the lines that would be removed and added, or nil if nothing would change.
+    /// - Parameter entry: The new entry, or nil to remove Mneme's entry.
     public func difference(setting entry: ServerEntry?) throws(ToolError) -> String? {
         let before = try read()
         let after = try edited(before, entry)
@@ -28,24 +30,25 @@ public struct ClientFile {
         }.joined(separator: "\n")
     }
 
-    /// Reads the file anew, because a running client may have written it while the person was asked, and replaces it whole.
+    /// Sets or removes the entry and replaces the file. The file is read again first, because a running client may have
+    /// changed it while the user was being prompted.
     public func write(setting entry: ServerEntry?) throws(ToolError) {
         let bytes = try edited(read(), entry)
         try ForeignHome.check(creating: path)
         var status = stat()
         let exists = lstat(path, &status) == 0
         if exists, access(path, W_OK) != 0 { throw ToolError("write \(path)", errno: errno) }
-        let fresh = "\(path).mneme-\(getpid())"
-        defer { unlink(fresh) }
+        let temporary = "\(path).mneme-\(getpid())"
+        defer { unlink(temporary) }
         do {
             try FileManager.default.createDirectory(
                 at: URL(fileURLWithPath: path).deletingLastPathComponent(), withIntermediateDirectories: true)
-            let descriptor = open(fresh, O_WRONLY | O_CREAT | O_EXCL, 0o600)
-            guard descriptor >= 0 else { throw ToolError("create \(fresh)", errno: errno) }
+            let descriptor = open(temporary, O_WRONLY | O_CREAT | O_EXCL, 0o600)
+            guard descriptor >= 0 else { throw ToolError("create \(temporary)", errno: errno) }
             let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
             if exists {
                 fchmod(descriptor, status.st_mode & 0o777)
-                // Only root can give a file away, and only root would otherwise take it from its owner.
+                // Only root can change a file's owner. It must do so here, or the new file would belong to root.
                 _ = fchown(descriptor, status.st_uid, status.st_gid)
             }
             try file.write(contentsOf: bytes)
@@ -53,12 +56,12 @@ public struct ClientFile {
         } catch {
             throw error as? ToolError ?? ToolError("cannot write \(path): \(error.localizedDescription)")
         }
-        if rename(fresh, path) == 0 { return }
+        if rename(temporary, path) == 0 { return }
         guard errno == EBUSY else { throw ToolError("replace \(path)", errno: errno) }
-        // A file that is mounted into a container can only be written in place.
+        // A file that is bind-mounted into a container cannot be replaced, so write it in place.
         do { try Data(bytes).write(to: URL(fileURLWithPath: path)) } catch {
-            rename(fresh, path + ".new")
-            throw ToolError("cannot write \(path), whose text is in \(path).new: \(error.localizedDescription)")
+            rename(temporary, path + ".new")
+            throw ToolError("cannot write \(path) (its new content is in \(path).new): \(error.localizedDescription)")
         }
     }
 
@@ -69,23 +72,23 @@ public struct ClientFile {
         }
     }
 
-    func edited(_ whole: [UInt8], _ entry: ServerEntry?) throws(ToolError) -> [UInt8] {
-        let mark = whole.prefix(whole.starts(with: [0xef, 0xbb, 0xbf]) ? 3 : 0)
-        let bytes = Array(whole.dropFirst(mark.count))
-        let lineEnd = whole.contains(0x0d) ? "\r\n" : "\n"
+    func edited(_ content: [UInt8], _ entry: ServerEntry?) throws(ToolError) -> [UInt8] {
+        let byteOrderMark = content.prefix(content.starts(with: [0xef, 0xbb, 0xbf]) ? 3 : 0)
+        let bytes = Array(content.dropFirst(byteOrderMark.count))
+        let lineEnd = content.contains(0x0d) ? "\r\n" : "\n"
         do throws(ToolError) {
             guard !bytes.contains(0) else { throw ToolError("it is not UTF-8") }
-            if client == .codex { return try mark + ServerTables(bytes, lineEnd: lineEnd).setting(entry) }
+            if client == .codex { return try byteOrderMark + ServerTables(bytes, lineEnd: lineEnd).setting(entry) }
             let servers = ServerObjects(bytes, section: client == .vscode ? "servers" : "mcpServers", lineEnd: lineEnd)
-            return try mark + servers.setting(entry)
+            return try byteOrderMark + servers.setting(entry)
         } catch {
-            throw ToolError("\(path) was left as it is: \(error)")
+            throw ToolError("\(path) was not changed: \(error)")
         }
     }
 }
 
 extension CollectionDifference.Change {
-    /// What goes is shown before what comes.
+    /// Sorts removed lines before added lines.
     fileprivate var place: (Int, Int) {
         switch self {
         case .remove(let offset, _, _): (0, offset)

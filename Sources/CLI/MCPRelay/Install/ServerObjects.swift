@@ -2,7 +2,7 @@ import ClusterTools
 import JSON
 import Posix
 
-/// Edits the servers in a JSON file, which may have comments and trailing commas as editors allow them.
+/// Edits the MCP server list in a JSON file. The file may contain comments and trailing commas, which editors allow.
 struct ServerObjects {
     private struct Token {
         var first: Unicode.Scalar
@@ -14,7 +14,7 @@ struct ServerObjects {
     private let lineEnd: String
     private var tokens: [Token] = []
 
-    /// - Parameter section: the member of the top object that holds the servers.
+    /// - Parameter section: The member of the top-level object that holds the servers.
     init(_ bytes: [UInt8], section: String, lineEnd: String) {
         self.bytes = bytes
         self.section = section
@@ -47,7 +47,7 @@ struct ServerObjects {
         guard tokens[value.lowerBound].first == "{", member("url", ofObjectAt: value.lowerBound) == nil else {
             return putting(entry.json, at: [section, ServerEntry.name])
         }
-        // Clients and people keep settings of their own in the entry, such as tools that are switched off.
+        // Update only Mneme's own fields. Clients and users add other settings to the entry, such as disabled tools.
         let settings =
             entry.settings.map { ([$0.key], $0.value) } + entry.variables.map { (["env", $0.key], $0.value) }
         return settings.reduce(bytes) { edited, setting in
@@ -56,23 +56,23 @@ struct ServerObjects {
         }
     }
 
-    /// Sets the value under a path of names, and makes the objects on the way.
+    /// Sets the value at a key path, creating intermediate objects as needed.
     private func putting(_ text: String, at path: [String], opening: Int = 0, depth: Int = 1) -> [UInt8] {
         let name = path[0]
         let rest = Array(path.dropFirst())
-        let whole = rest.reversed().reduce(text) { "{\"\($1)\": \($0)}" }
+        let nested = rest.reversed().reduce(text) { "{\"\($1)\": \($0)}" }
         guard let value = member(name, ofObjectAt: opening)?.value else {
-            return inserting("\"\(name)\": \(whole)", intoObjectAt: opening, depth: depth)
+            return inserting("\"\(name)\": \(nested)", intoObjectAt: opening, depth: depth)
         }
         if !rest.isEmpty, tokens[value.lowerBound].first == "{" {
             return putting(text, at: rest, opening: value.lowerBound, depth: depth + 1)
         }
         var edited = bytes
-        edited.replaceSubrange(span(value), with: whole.utf8)
+        edited.replaceSubrange(span(value), with: nested.utf8)
         return edited
     }
 
-    /// Where the string, comment, blank or other single byte that begins here ends.
+    /// Scans the string, comment, whitespace byte or other single byte at `start`, and returns where it ends.
     private func piece(at start: Int) -> (end: Int, isToken: Bool) {
         let rest = bytes[start...]
         if Self.isBlank(bytes[start]) { return (start + 1, false) }
@@ -86,76 +86,78 @@ struct ServerObjects {
         return (min(end + 1, bytes.count), true)
     }
 
-    /// Has the strict parser read the file with blanks for what only editors allow, so that its places are right.
+    /// Validates the file with the strict JSON parser. Comments and trailing commas are replaced by spaces, so that
+    /// error positions stay correct.
     private func check() throws(ToolError) {
         var plain: [UInt8] = bytes.map { $0 == 0x0a ? $0 : 0x20 }
-        for (place, token) in tokens.enumerated() {
+        for (position, token) in tokens.enumerated() {
             let isTrailing =
-                token.first == "," && place > 0 && place + 1 < tokens.count
-                && ["}", "]"].contains(tokens[place + 1].first) && !["{", "["].contains(tokens[place - 1].first)
+                token.first == "," && position > 0 && position + 1 < tokens.count
+                && ["}", "]"].contains(tokens[position + 1].first) && !["{", "["].contains(tokens[position - 1].first)
             guard !isTrailing else { continue }
             for index in token.range {
-                // JavaScript writes half of a surrogate pair where it cut a text, which is no concern here.
+                // Neutralize `\u` escapes. JavaScript writes a lone surrogate when it truncates text, which must not
+                // fail the check.
                 let isEscape =
                     token.first == "\"" && bytes[index] == UInt8(ascii: "u") && bytes[index - 1] == UInt8(ascii: "\\")
                 plain[index] = isEscape ? UInt8(ascii: "n") : bytes[index]
             }
         }
         do { _ = try JSONValue.parse(plain) } catch { throw ToolError("it is not valid JSON: \(error)") }
-        guard tokens[0].first == "{" else { throw ToolError("it holds no JSON object") }
+        guard tokens[0].first == "{" else { throw ToolError("its top-level value is not a JSON object") }
     }
 
-    /// The tokens of a member's key and value.
+    /// Returns the token indexes of a member's key and value.
     private func member(_ name: String, ofObjectAt opening: Int) -> (key: Int, value: ClosedRange<Int>)? {
         var key = opening + 1
         var depth = 0
-        for place in key..<tokens.count {
-            let first = tokens[place].first
+        for index in key..<tokens.count {
+            let first = tokens[index].first
             if depth == 0, first == "," || first == "}" {
-                if bytes[tokens[key].range].elementsEqual("\"\(name)\"".utf8) { return (key, key + 2...place - 1) }
+                if bytes[tokens[key].range].elementsEqual("\"\(name)\"".utf8) { return (key, key + 2...index - 1) }
                 if first == "}" { break }
-                key = place + 1
+                key = index + 1
             }
             depth += first == "{" || first == "[" ? 1 : first == "}" || first == "]" ? -1 : 0
         }
         return nil
     }
 
-    /// A first member changes no other line.
+    /// Inserts the member first in the object, so that no existing line needs a new comma.
     private func inserting(_ member: String, intoObjectAt opening: Int, depth: Int) -> [UInt8] {
-        let place = tokens[opening].range.upperBound
+        let offset = tokens[opening].range.upperBound
         let next = tokens[opening + 1]
         var text = lineEnd + String(repeating: "  ", count: depth) + member
         if next.first != "}" {
             text += ","
-        } else if next.range.lowerBound == place {
+        } else if next.range.lowerBound == offset {
             text += lineEnd + String(repeating: "  ", count: depth - 1)
         }
-        return Array(bytes[..<place]) + text.utf8 + bytes[place...]
+        return Array(bytes[..<offset]) + text.utf8 + bytes[offset...]
     }
 
     private func removing(_ member: ClosedRange<Int>) -> [UInt8] {
         let before = tokens[member.lowerBound - 1]
         let after = tokens[member.upperBound + 1]
         var edited = bytes
-        var gone = span(member)
-        // The line end behind a comment has to stay.
-        if bytes[before.range.upperBound..<gone.lowerBound].allSatisfy(Self.isBlank) {
-            gone = before.range.upperBound..<gone.upperBound
+        var removed = span(member)
+        // Remove the preceding whitespace only if it has no comment, because a comment needs its line ending.
+        if bytes[before.range.upperBound..<removed.lowerBound].allSatisfy(Self.isBlank) {
+            removed = before.range.upperBound..<removed.upperBound
         }
         if before.first == "{", after.first == "}",
-            bytes[gone.upperBound..<after.range.lowerBound].allSatisfy(Self.isBlank)
+            bytes[removed.upperBound..<after.range.lowerBound].allSatisfy(Self.isBlank)
         {
-            gone = gone.lowerBound..<after.range.lowerBound
+            removed = removed.lowerBound..<after.range.lowerBound
         }
         if after.first == "," { edited.removeSubrange(after.range) }
-        edited.removeSubrange(gone)
+        edited.removeSubrange(removed)
         if after.first != ",", before.first == "," { edited.removeSubrange(before.range) }
         return edited
     }
 
-    private func span(_ places: ClosedRange<Int>) -> Range<Int> {
-        tokens[places.lowerBound].range.lowerBound..<tokens[places.upperBound].range.upperBound
+    private func span(_ indexes: ClosedRange<Int>) -> Range<Int> {
+        tokens[indexes.lowerBound].range.lowerBound..<tokens[indexes.upperBound].range.upperBound
     }
 
     private static func isBlank(_ byte: UInt8) -> Bool { byte == 0x20 || byte == 0x0a || byte == 0x0d || byte == 0x09 }

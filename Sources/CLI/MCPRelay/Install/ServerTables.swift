@@ -2,7 +2,7 @@ import ClusterTools
 import Posix
 import TextFormats
 
-/// Edits the table `mcp_servers.mneme` in a TOML file. It reads only as much of TOML as it takes to tell a header from a
+/// Edits the `mcp_servers.mneme` table in a TOML file. It parses only enough TOML to distinguish a table header from a
 /// line inside a string or an array.
 struct ServerTables {
     private static let path = "mcp_servers.\(ServerEntry.name)."
@@ -19,36 +19,38 @@ struct ServerTables {
         var kept = [UInt8]()
         var table = ""
         var start = 0
-        var place = Int?.none
-        var former = FormerEntry()
+        var offset = Int?.none
+        var existing = FormerEntry()
         while start < bytes.count {
             let statement = bytes[start..<(try endOfStatement(at: start))]
             start = statement.endIndex
             let name = Self.name(in: statement)
             let isHeader = statement.first { $0 != 0x20 && $0 != 0x09 } == UInt8(ascii: "[")
             if isHeader { table = name + "." }
-            // Comments and blank lines stay, because they may be about the next table.
+            // Keep comments and blank lines, because they may belong to the next table.
             if !name.isEmpty, table.hasPrefix(Self.path) {
-                place = place ?? kept.count
-                try note(statement, in: table.dropFirst(Self.path.count), isHeader: isHeader, &former)
+                offset = offset ?? kept.count
+                try note(statement, in: table.dropFirst(Self.path.count), isHeader: isHeader, &existing)
                 continue
             }
             if !isHeader, table + name == "mcp_servers" || (table + name + ".").hasPrefix(Self.path), !name.isEmpty {
-                throw ToolError("line \(line(at: statement.startIndex)) names servers inline; change that line by hand")
+                throw ToolError(
+                    "line \(line(at: statement.startIndex)) defines servers inline; edit that line manually")
             }
             kept += statement
         }
         guard let entry else {
-            let hasOwnGap = place == kept.count && kept.reversed().starts(with: (lineEnd + lineEnd).utf8.reversed())
+            let hasOwnGap = offset == kept.count && kept.reversed().starts(with: (lineEnd + lineEnd).utf8.reversed())
             return hasOwnGap ? kept.dropLast(lineEnd.utf8.count) : kept
         }
-        if place == nil, let last = kept.last { kept += (last == 0x0a ? lineEnd : lineEnd + lineEnd).utf8 }
+        if offset == nil, let last = kept.last { kept += (last == 0x0a ? lineEnd : lineEnd + lineEnd).utf8 }
         kept.insert(
-            contentsOf: lines(of: entry, over: former).map { $0 + lineEnd }.joined().utf8, at: place ?? kept.count)
+            contentsOf: lines(of: entry, over: existing).map { $0 + lineEnd }.joined().utf8, at: offset ?? kept.count)
         return kept
     }
 
-    /// What clients and people keep in the entry beside the command, such as tools that are switched off.
+    /// The contents of the existing entry, which may include settings that clients or users added, such as disabled
+    /// tools.
     private struct FormerEntry {
         var settings: [ArraySlice<UInt8>] = []
         var variables: [ArraySlice<UInt8>] = []
@@ -56,83 +58,84 @@ struct ServerTables {
     }
 
     private func note(
-        _ statement: ArraySlice<UInt8>, in table: Substring, isHeader: Bool, _ former: inout FormerEntry
+        _ statement: ArraySlice<UInt8>, in table: Substring, isHeader: Bool, _ existing: inout FormerEntry
     ) throws(ToolError) {
         let name = Self.name(in: statement)
-        guard table.isEmpty || table == "env." else { return former.tables.append(statement) }
+        guard table.isEmpty || table == "env." else { return existing.tables.append(statement) }
         guard !isHeader else { return }
-        if !table.isEmpty { return former.variables.append(statement) }
+        if !table.isEmpty { return existing.variables.append(statement) }
         if name.hasPrefix("env.") {
-            return former.variables.append(statement.drop { $0 != UInt8(ascii: ".") }.dropFirst())
+            return existing.variables.append(statement.drop { $0 != UInt8(ascii: ".") }.dropFirst())
         }
-        guard name == "env" else { return former.settings.append(statement) }
-        var place = statement.startIndex
+        guard name == "env" else { return existing.settings.append(statement) }
+        var offset = statement.startIndex
         var start = Int?.none
-        while place < statement.endIndex {
-            switch Unicode.Scalar(bytes[place]) {
-            case "\"", "'": place = try endOfString(at: place) - 1
-            case "#": place = statement[place...].firstIndex(of: 0x0a) ?? statement.endIndex
+        while offset < statement.endIndex {
+            switch Unicode.Scalar(bytes[offset]) {
+            case "\"", "'": offset = try endOfString(at: offset) - 1
+            case "#": offset = statement[offset...].firstIndex(of: 0x0a) ?? statement.endIndex
             case "{", ",", "}":
-                if let start { former.variables.append(bytes[start..<place]) }
-                start = place + 1
+                if let start { existing.variables.append(bytes[start..<offset]) }
+                start = offset + 1
             default: break
             }
-            place += 1
+            offset += 1
         }
     }
 
-    private func lines(of entry: ServerEntry, over former: FormerEntry) -> [String] {
-        // The settings of a server that is reached by its address do not fit one that is started.
-        let former = former.settings.contains { Self.name(in: $0) == "url" } ? FormerEntry() : former
+    private func lines(of entry: ServerEntry, over existing: FormerEntry) -> [String] {
+        // Discard the settings of an entry with a URL, because they do not apply to a server that is started as a
+        // command.
+        let existing = existing.settings.contains { Self.name(in: $0) == "url" } ? FormerEntry() : existing
         func merged(_ own: [ServerEntry.Setting], _ others: [ArraySlice<UInt8>]) -> [String] {
             let rest = others.filter { !own.map(\.key).contains(Self.name(in: $0)) }
             let texts = rest.map { WrittenText.trimmed(String(decoding: $0, as: UTF8.self)) }
             return own.map { "\($0.key) = \($0.value)" } + texts.filter { !$0.isEmpty }
         }
-        var lines = ["[\(Self.path.dropLast())]"] + merged(entry.settings, former.settings)
-        let variables = merged(entry.variables, former.variables)
+        var lines = ["[\(Self.path.dropLast())]"] + merged(entry.settings, existing.settings)
+        let variables = merged(entry.variables, existing.variables)
         if !variables.isEmpty { lines += ["[\(Self.path)env]"] + variables }
-        return lines + merged([], former.tables)
+        return lines + merged([], existing.tables)
     }
 
-    /// The key or the table that a statement names; empty for a comment.
+    /// Returns the key or table name of a statement, or an empty string for a comment.
     private static func name(in statement: ArraySlice<UInt8>) -> String {
         let head = statement.prefix { !"=#".utf8.contains($0) }
         return String(decoding: head.filter { !" \t\r\n\"'[]".utf8.contains($0) }, as: UTF8.self)
     }
 
-    /// A statement ends behind the first line end that is in no string, array or inline table.
+    /// Returns the offset after the first line ending that is outside any string, array or inline table.
     private func endOfStatement(at start: Int) throws(ToolError) -> Int {
-        var place = start
+        var offset = start
         var depth = 0
-        while place < bytes.count {
-            switch Unicode.Scalar(bytes[place]) {
-            case "\n" where depth == 0: return place + 1
-            case "#": place = (bytes[place...].firstIndex(of: 0x0a) ?? bytes.count) - 1
-            case "\"", "'": place = try endOfString(at: place) - 1
+        while offset < bytes.count {
+            switch Unicode.Scalar(bytes[offset]) {
+            case "\n" where depth == 0: return offset + 1
+            case "#": offset = (bytes[offset...].firstIndex(of: 0x0a) ?? bytes.count) - 1
+            case "\"", "'": offset = try endOfString(at: offset) - 1
             case "[", "{": depth += 1
             case "]", "}": depth -= 1
             default: break
             }
-            place += 1
+            offset += 1
         }
-        guard depth == 0 else { throw ToolError("a bracket in line \(line(at: start)) has no partner") }
-        return place
+        guard depth == 0 else { throw ToolError("unmatched bracket in line \(line(at: start))") }
+        return offset
     }
 
     private func endOfString(at start: Int) throws(ToolError) -> Int {
         let quote = bytes[start]
         let closing = bytes[start...].starts(with: [quote, quote, quote]) ? [quote, quote, quote] : [quote]
-        var place = start + closing.count
-        while place < bytes.count, closing.count == 3 || bytes[place] != 0x0a {
-            // The text of a long string may itself end in quotes.
-            if bytes[place...].starts(with: closing) {
-                return closing.count == 1 ? place + 1 : bytes[place...].prefix { $0 == quote }.endIndex
+        var offset = start + closing.count
+        while offset < bytes.count, closing.count == 3 || bytes[offset] != 0x0a {
+            // The content of a multi-line string may itself end in quotes.
+            if bytes[offset...].starts(with: closing) {
+                return closing.count == 1 ? offset + 1 : bytes[offset...].prefix { $0 == quote }.endIndex
             }
-            place += quote == UInt8(ascii: "\"") && bytes[place] == UInt8(ascii: "\\") ? 2 : 1
+            offset += quote == UInt8(ascii: "\"") && bytes[offset] == UInt8(ascii: "\\") ? 2 : 1
         }
-        throw ToolError("a string in line \(line(at: start)) does not end")
+        throw ToolError("unterminated string in line \(line(at: start))")
     }
 
-    private func line(at place: Int) -> Int { bytes[..<place].count { $0 == 0x0a } + 1 }
+    private func line(at offset: Int) -> Int { bytes[..<offset].count { $0 == 0x0a } + 1 }
 }
