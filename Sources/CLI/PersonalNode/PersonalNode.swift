@@ -130,9 +130,9 @@ public struct PersonalNode: Sendable {
             throw ToolError(
                 """
                 the node that holds \(directory.path)/node.lock \(symptom): it is still starting, is suspended, runs \
-                on 
+                on another machine, or a sandbox hides its socket; see \(directory.logPath)
                 """
-                    + "another machine, or a sandbox hides its socket; see \(directory.logPath)")
+            )
         }
         do { try await Task.sleep(for: Self.pause) } catch { throw ToolError("cancelled") }
     }
