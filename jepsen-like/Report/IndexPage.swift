@@ -1,22 +1,22 @@
 import HistoryCheckers
-/// The page over several runs: one row each, and how recovery and unknown answers developed.
-///
-/// It shows only figures that the caller supplies.
 import JSON
 
+/// An HTML page that lists several runs, with trends of their recovery time and their share of unknown outcomes.
+///
+/// It shows only figures that the caller supplies.
 public struct IndexPage: Sendable {
+    /// The summary of one run.
     public struct Row: Sendable {
-        /// When the run began, as text that sorts by time.
+        /// The start of the run, in a format that sorts chronologically.
         public var started: String
         public var database: String
         public var workload: String
         public var faults: [String]
         public var operationCount: Int
         public var result: Judgement.Result
-        /// How long it took at most after 99 of 100 faults until clients got answers again; nil when nobody measured
-        /// it.
+        /// The p99 time from a fault until clients got responses again, or nil if it was not measured.
         public var recoveryP99Milliseconds: Double?
-        /// Of all operations the part whose outcome nobody knows, from 0 to 1; nil for a run without operations.
+        /// The fraction of operations with an unknown outcome, from 0 to 1, or nil for a run without operations.
         public var unknownShare: Double?
         /// The run's report, as a path relative to this page.
         public var path: String
@@ -36,7 +36,7 @@ public struct IndexPage: Sendable {
             self.path = path
         }
 
-        /// Takes from the run what it tells by itself.
+        /// Creates a row from the header and operations of a history.
         public init(
             history: RunHistory, judgements: [Judgement], recoveryP99Milliseconds: Double?, path: String
         ) {
@@ -55,12 +55,13 @@ public struct IndexPage: Sendable {
     private let rows: [Row]
     private let title: String
 
-    /// - Parameter rows: in any order; the page has the latest first.
+    /// - Parameter rows: The runs in any order. The page shows the latest first.
     public init(rows: [Row], title: String) {
         self.rows = rows.sorted { $0.started > $1.started }
         self.title = title
     }
 
+    /// Renders the complete, self-contained page.
     public func html() -> String {
         let body: Markup = """
             <header><h1>\(title)</h1><p>\(summary)</p></header>
@@ -114,8 +115,8 @@ public struct IndexPage: Sendable {
             """
     }
 
-    /// A path as an address: characters with a meaning there are encoded, and what looks like a scheme is none behind
-    /// `./`.
+    /// Converts a path to a relative URL. Reserved characters are percent-encoded, and the `./` prefix keeps the path
+    /// from being read as a scheme.
     static func link(_ path: String) -> String {
         let plain = Set("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~/".utf8)
         let digits = Array("0123456789ABCDEF")

@@ -1,14 +1,14 @@
 import HistoryCheckers
-/// The report of one run: a single HTML page that needs no network and no other file.
-///
-/// This code does no I/O and judges nothing; it shows what the judges said.
 import JSON
 
+/// The report of one run: a single HTML page that needs no network and no other file.
+///
+/// It does no I/O and no checking, and only presents the checkers' results.
 public struct RunReport: Sendable {
-    /// Something else worth keeping beside the run, such as the end of a node's log.
+    /// Additional text to include in the report, such as the end of a node's log.
     public struct Extra: Sendable {
         public var title: String
-        /// Shown as it is, in a fixed-width font.
+        /// The text, which is shown verbatim in a fixed-width font.
         public var text: String
         public init(title: String, text: String) {
             self.title = title
@@ -22,8 +22,9 @@ public struct RunReport: Sendable {
     let extras: [Extra]
 
     /// - Parameters:
-    ///   - judgements: shown in this order within each verdict, the worst first.
-    ///   - command: one line that does the run again.
+    ///   - judgements: The checkers' results. They are grouped by outcome, worst first, and keep this order within a
+    ///     group.
+    ///   - command: The command line that repeats the run.
     public init(history: RunHistory, judgements: [Judgement], command: String, extras: [Extra] = []) {
         self.history = history
         self.judgements = judgements
@@ -31,13 +32,14 @@ public struct RunReport: Sendable {
         self.extras = extras
     }
 
+    /// Renders the complete page.
     public func html() -> String {
         let run = RunAnalysis(history)
         let findings = FindingList(judgements, run)
         let data = RunData(run: run, embedded: findings.embedded)
-        let story = Story(header: history.header, run: run, judgements: judgements)
+        let summary = Story(header: history.header, run: run, judgements: judgements)
         let body: Markup = """
-            \(top(story))
+            \(top(summary))
             <main>
             \(problem(run))
             \(VerdictSection(findings: findings).markup)
@@ -53,7 +55,7 @@ public struct RunReport: Sendable {
             script: Script.report)
     }
 
-    /// Database, workload and faults.
+    /// The page title, made of the database, the workload and the faults.
     private var title: String {
         let header = history.header
         let faults = header["nemesis"].flatMap { $0.arrayValue?.isEmpty == true ? nil : $0 }
@@ -61,17 +63,17 @@ public struct RunReport: Sendable {
             .joined(separator: " · ")
     }
 
-    private func top(_ story: Story) -> Markup {
+    private func top(_ summary: Story) -> Markup {
         let started = history.header["started"]?.stringValue ?? ""
         return """
             <header class="top \(judgements.overallResult.rawValue)">
             <p class="title">\(title) <span class="quiet">\(started)</span></p>
-            <h1>\(Badge.markup(judgements.overallResult)) \(story.result)</h1>
-            <p class="story">\(story.events)</p>
-            \(overview(story.run))
+            <h1>\(Badge.markup(judgements.overallResult)) \(summary.result)</h1>
+            <p class="story">\(summary.events)</p>
+            \(overview(summary.run))
             <nav aria-label="Parts of this page">
             <a href="#promises">Promises</a> <a href="#charts">Charts</a>
-            \(story.run.calls.isEmpty ? "" : "<a href=\"#timeline\">Timeline</a>" as Markup)
+            \(summary.run.calls.isEmpty ? "" : "<a href=\"#timeline\">Timeline</a>" as Markup)
             <a href="#faults">Faults</a> <a href="#again">Run it again</a>
             </nav>
             </header>
@@ -109,7 +111,7 @@ public struct RunReport: Sendable {
     }
 }
 
-/// A verdict as a word, a sign and a colour.
+/// Shows a checker's result as a word, a symbol and a colour.
 enum Badge {
     static func markup(_ result: Judgement.Result) -> Markup {
         let sign =

@@ -4,7 +4,7 @@ import JSON
 import Posix
 import Synchronization
 
-/// One `mneme mcp` process, spoken to as an MCP client does: by lines over two pipes.
+/// A `mneme mcp` process, driven the way an MCP client drives it: with one JSON message per line over two pipes.
 public final class AgentProcess: Sendable {
     private static let patienceMilliseconds: Int32 = 60_000
 
@@ -13,10 +13,11 @@ public final class AgentProcess: Sendable {
     private let output: Int32
     private let unread = Mutex<[UInt8]>([])
     private let lastID = Atomic(0)
-    /// The pipes block, so they are used on a thread apart from the tasks.
+    /// Pipe I/O blocks, so it runs on this queue instead of the cooperative thread pool.
     private let queue = DispatchQueue(label: "agent")
 
-    /// The variables of a person who has only this home, whatever the harness itself was given.
+    /// Returns the environment of a fresh user with the given home directory, overriding the harness's own Mneme
+    /// settings.
     public static func environment(home: String) -> [String: String] {
         [
             "HOME": home, "XDG_DATA_HOME": "", "MNEME_ENDPOINTS": "", "AI_MEMORY_DB": "", "AI_MEMORY_AGENT_ID": "",
@@ -24,11 +25,12 @@ public final class AgentProcess: Sendable {
         ]
     }
 
-    /// - Parameter log: takes its standard error.
+    /// Starts the process with pipes on its standard input and output.
+    /// - Parameter log: The file that receives its standard error.
     public init(_ command: [String], environment: [String: String], log: String) throws {
         signal(SIGPIPE, SIG_IGN)
         var (down, up): ([Int32], [Int32]) = ([0, 0], [0, 0])
-        guard pipe(&down) == 0, pipe(&up) == 0 else { throw HarnessError("cannot make a pipe") }
+        guard pipe(&down) == 0, pipe(&up) == 0 else { throw HarnessError("cannot create a pipe") }
         defer { for end in [down[0], up[1]] { close(end) } }
         child = try ChildProcess(
             executable: command[0], arguments: Array(command.dropFirst()), outputPath: log, environment: environment,
@@ -45,7 +47,7 @@ public final class AgentProcess: Sendable {
 
     public func closeInput() { _ = input.withLock { close(exchange(&$0, with: -1)) } }
 
-    /// A process that has died shows in `receive`.
+    /// Writes raw bytes to the process. Write errors are ignored, because `receive` reports a process that has died.
     public func send(_ bytes: [UInt8]) async {
         await aside {
             var rest = bytes[...]
@@ -57,7 +59,7 @@ public final class AgentProcess: Sendable {
         }
     }
 
-    /// Returns the id of the request.
+    /// Sends a JSON-RPC request and returns its id.
     @discardableResult public func send(_ method: String, _ parameters: JSONValue = [:]) async -> JSONValue {
         let id = JSONValue.integer(Int64(lastID.add(1, ordering: .relaxed).newValue))
         let message: JSONValue = ["id": id, "jsonrpc": "2.0", "method": .string(method), "params": parameters]
@@ -65,7 +67,8 @@ public final class AgentProcess: Sendable {
         return id
     }
 
-    /// - Throws: when the output ends, stays silent for a minute, or is no JSON.
+    /// Reads the next JSON-RPC message.
+    /// - Throws: If the output ends, nothing arrives for a minute, or the line is not JSON.
     public func receive() async throws -> JSONValue {
         guard let line = await aside({ self.unread.withLock { self.readLine(&$0) } }) else {
             throw HarnessError("process \(child.processID) ended or fell silent", isFinding: true)
@@ -73,7 +76,7 @@ public final class AgentProcess: Sendable {
         return try JSONValue.parse(line)
     }
 
-    /// Returns the JSON that the tool answered, and throws its failure.
+    /// Calls the MCP tool `memory_<tool>` and returns its JSON result. Throws if the tool reports an error.
     @discardableResult public func call(_ tool: String, _ arguments: JSONValue = [:]) async throws -> JSONValue {
         let id = await send("tools/call", ["arguments": arguments, "name": .string("memory_" + tool)])
         let reply = try await receive()

@@ -5,14 +5,16 @@ import JSON
 import Posix
 import Synchronization
 
-/// Many agents of one person start at once on an empty directory and store, while they and their node are killed.
+/// Starts many agents of one user at once on an empty directory, and kills them and their node while they store
+/// memories.
 ///
-/// Each title is stored once, so an answer that says `duplicate` proves that a retry took effect twice. Half of the agents
-/// bring keys of their own, which must also hold across their own death; the others rely on those of `mneme mcp`.
+/// Each title is stored once, so a `duplicate` response proves that a retry took effect twice. Half of the agents
+/// supply their own idempotency keys, which must also work after the agent is killed. The others rely on the keys that
+/// `mneme mcp` generates.
 public final class AgentsCase: Sendable {
-    /// So often each agent is killed, and so often the node.
+    /// How many times each agent is killed, and how many times the node is.
     private static let killsEach = 3
-    /// No account has these numbers on a usual machine.
+    /// User ids that are normally not assigned to any account.
     private static let otherUsers: [uid_t] = [64_001, 64_002]
 
     private let executable: String
@@ -22,7 +24,7 @@ public final class AgentsCase: Sendable {
     private let directory: TemporaryDirectory
     private let kills = Mutex((agents: 0, nodes: 0))
 
-    /// - Parameter memories: of each agent.
+    /// - Parameter memories: The number of memories that each agent stores.
     public init(executable: String, agents: Int, memories: Int, seed: UInt64) throws {
         self.executable = executable
         self.agents = agents
@@ -34,8 +36,8 @@ public final class AgentsCase: Sendable {
     private var home: String { directory.path + "/first" }
     private var socket: Endpoint { Endpoint(socketPath: home + "/.local/share/mneme/node.sock") }
 
-    /// Returns what was seen. The nodes end with their directories.
-    /// - Throws: the first promise that was broken; then the directory stays.
+    /// Runs the case and returns a one-line summary. The nodes exit when their directories are removed.
+    /// - Throws: The first violation. The directory is then kept for inspection.
     public func run() async throws -> String {
         let users: String
         do {
@@ -54,10 +56,12 @@ public final class AgentsCase: Sendable {
         _ = try await start([executable, "personal", "stop"], home: home).ended()
         try directory.remove()
         let (agentKills, nodeKills) = kills.withLock { $0 }
-        guard nodeKills > 0 else { throw HarnessError("the node was never there to be killed") }
+        guard nodeKills > 0 else { throw HarnessError("the node was never running when it was due to be killed") }
         return
-            "\(agents * memories) memories, none lost or doubled; "
-            + "\(agentKills) kills of agents, \(nodeKills) of the node; \(users)"
+            """
+            \(agents * memories) memories, none lost or duplicated; \(agentKills) agent kills, \(nodeKills) node \
+            kills; \(users)
+            """
     }
 
     private func start(_ command: [String], home: String) throws -> AgentProcess {
@@ -65,11 +69,11 @@ public final class AgentsCase: Sendable {
             command, environment: AgentProcess.environment(home: home), log: directory.path + "/agents.log")
     }
 
-    /// Returns the titles by their ids.
+    /// Runs one agent and returns the titles that it stored, keyed by memory id.
     private func store(as number: Int, with first: AgentProcess) async throws -> [String: String] {
         var (agent, dice, titles) = (first, Dice(seed: seed, stream: "agent \(number)"), [String: String]())
         var deaths = Set((0..<memories).shuffled(using: &dice).prefix(Self.killsEach))
-        // One of these may be the process that is starting the node.
+        // Kill the first three agents on their first request: one of them may be the process that is starting the node.
         if number < 3 { deaths.insert(0) }
         for step in 0..<memories {
             let (title, hasKey) = ("note-\(number)-\(step)", number.isMultiple(of: 2))
@@ -111,24 +115,25 @@ public final class AgentsCase: Sendable {
         try await start([executable, "mcp"], home: home).call("stats")
         let rows = try await ask("/api/v1/export")["memories"]?.arrayValue ?? []
         guard rows.count == agents * memories else {
-            throw HarnessError("\(rows.count) of \(agents * memories) memories are there")
+            throw HarnessError("expected \(agents * memories) memories, found \(rows.count)")
         }
         for row in rows {
             let title = acknowledged[row["id"]?.stringValue ?? ""] ?? ""
             guard row["title"] == .string(title), row["content"] == .string("text of \(title)") else {
-                throw HarnessError("nobody stored this: \(row.text)")
+                throw HarnessError("found a memory that no agent stored: \(row.text)")
             }
         }
     }
 
-    /// Only root can act as other users. Anybody else gives them other homes, and relies on the socket's mode.
+    /// Checks that users are isolated from each other. Only root can act as other users; otherwise the check uses
+    /// separate home directories and relies on the socket's file mode.
     private func checkOtherUsers() async throws -> String {
         try await start([executable, "mcp"], home: home).call("stats")
         var status = stat()
         guard stat(socket.host, &status) == 0, status.st_mode & 0o777 == 0o600 else {
             throw HarnessError("the socket's mode is not 0600")
         }
-        // Everything above the node's own directory is opened, so that it alone keeps the others out.
+        // Make the parent directories world-readable, so that only the node's own directory keeps other users out.
         for path in [directory.path, home, home + "/.local", home + "/.local/share"] { chmod(path, 0o755) }
         let (isRoot, copy) = (geteuid() == 0, directory.path + "/mneme")
         try FileManager.default.copyItem(
@@ -136,27 +141,29 @@ public final class AgentsCase: Sendable {
         for user in Self.otherUsers {
             let own = "\(directory.path)/user-\(user)"
             guard mkdir(own, 0o755) == 0, !isRoot || chown(own, user, user) == 0 else {
-                throw HarnessError("cannot make \(own)")
+                throw HarnessError("cannot create \(own)")
             }
             let mneme = (isRoot ? ["setpriv", "--reuid=\(user)", "--regid=\(user)", "--clear-groups"] : []) + [copy]
             let agent = try start(mneme + ["mcp"], home: own)
             try await agent.call("store", ["content": "mine", "title": .string("of \(user)")])
             guard try await agent.call("stats")["total"] == 1 else {
-                throw HarnessError("user \(user) sees the memories of others")
+                throw HarnessError("user \(user) can see another user's memories")
             }
             _ = try await start(mneme + ["personal", "stop"], home: own).ended()
             guard isRoot else { continue }
             for words in [["list", "--endpoints", "\(socket)"], ["personal", "stop"]]
             where try await start(mneme + words, home: home).ended() != .code(1) {
-                throw HarnessError("user \(user) can run `\(words[0])` on the node of another")
+                throw HarnessError("user \(user) can run `\(words[0])` on another user's node")
             }
         }
-        return isRoot ? "two other users are kept apart" : "two other homes are kept apart (other users take root)"
+        return isRoot
+            ? "two other users are isolated"
+            : "two other home directories are isolated (testing other users requires root)"
     }
 }
 
 extension AgentProcess {
-    /// Closes the input and waits a minute at most.
+    /// Closes the process's standard input and waits up to a minute for it to exit.
     public func ended() async -> ChildExit? {
         closeInput()
         defer { withExtendedLifetime(self) {} }

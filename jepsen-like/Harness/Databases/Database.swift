@@ -1,46 +1,48 @@
-// What the harness needs of a database to run and to judge it.
+// The interface through which the harness runs and checks a database.
 //
-// An implementation must never claim more about an outcome than the database did.
+// An implementation must never report an outcome as more certain than the database did.
 
 import Client
 import JSON
 
-/// A request to a store of registers and sets: the part that every database here has.
+/// An operation on registers and sets, which every database under test supports.
 public enum StoreOperation: Sendable {
     case read(String)
-    /// A read that rests on the leader's lease, and is to be as good as any other.
+    /// A read served under the leader lease. It must be as linearizable as any other read.
     case readLeased(String)
     case write(String, JSONValue, Condition)
     /// Adds an element to a set.
     case add(String, to: String)
-    /// All elements of a set, in any order.
+    /// Reads all elements of a set, in any order.
     case elements(of: String)
 
+    /// The precondition of a write.
     public enum Condition: Hashable, Sendable {
         case always
-        /// Only if nobody wrote it before.
+        /// Writes only if the register has never been written.
         case absent
-        /// Only if this is its present version.
+        /// Writes only if the register currently has this version.
         case version(UInt64)
     }
 }
 
-/// How a request ended, as far as its client can know.
+/// The outcome of an operation, as far as the client can know it.
 public enum Answer: Sendable {
+    /// The operation succeeded.
     /// - Parameters:
-    ///   - value: what was read; `null` for a register that nobody wrote.
-    ///   - version: of the row, for conditional writes.
-    ///   - index: where in the log it was decided, as the node says.
+    ///   - value: The value read, or `null` for a register that was never written.
+    ///   - version: The row's version, for conditional writes.
+    ///   - index: The log index that the node reported for the operation.
     case ok(JSONValue, version: UInt64?, index: UInt64?)
     /// The condition did not hold; nothing was changed.
     case mismatch
-    /// It certainly did not and will not happen.
+    /// The operation definitely did not take effect and never will.
     case failed(String)
-    /// It may have happened, or may happen still.
+    /// The operation may have taken effect, or may still do so.
     case unknown(String)
 }
 
-/// A node's own account, for the report and to find the leader.
+/// The Raft status that a node reports about itself, used for the report and to find the leader.
 public struct Standing: Hashable, Sendable {
     public var node: String
     public var isLeader: Bool
@@ -48,55 +50,58 @@ public struct Standing: Hashable, Sendable {
     public var term: UInt64
     public var committed: UInt64
     public var applied: UInt64
-    /// Equal on any two nodes with equal `applied`; nil where the database has none.
+    /// The state digest, which must be equal on nodes with the same `applied`. Nil if the database has no digest.
     public var digest: String?
 }
 
+/// A cluster under test, whose nodes are addressed by their index in `nodes`.
 public protocol Database: Sendable {
     var name: String { get }
-    /// Those that found the cluster first, then those that may join.
+    /// The initial members, followed by the nodes that may join later.
     var nodes: [NodeProcess] { get }
     var founderCount: Int { get }
-    /// Set when messages between the nodes can be disturbed.
+    /// The proxy that injects faults into messages between nodes, if the run uses one.
     var proxy: FaultProxy? { get }
 
     func endpoint(of place: Int) -> Endpoint
     func dataDirectory(of place: Int) -> String
-    /// Starts the node, or starts it again.
+    /// Starts or restarts the node.
     func start(_ place: Int) async throws(HarnessError)
+    /// Returns the node's status, or nil if the node does not respond.
     func standing(of place: Int) async -> Standing?
+    /// Sends the operation once, without retries.
     func perform(_ operation: StoreOperation, on connection: NodeConnection) async -> Answer
 }
 
 extension Database {
     public func name(of place: Int) -> String { nodes[place].name }
 
-    /// Ends the nodes and everything around them.
+    /// Kills all nodes and stops the proxy.
     public func stop() async {
         for node in nodes { node.killAtOnce() }
-        // Whoever does not die of signal 9 within ten seconds is left to the guardian.
+        // A process that survives SIGKILL for ten seconds is left to the cleanup guardian.
         for node in nodes { _ = try? await node.kill() }
         await proxy?.stop()
     }
 
-    /// The place of the node that claims to lead in the highest term.
+    /// Returns the index of the node that claims leadership in the highest term.
     public func leader() async -> Int? {
         let found = await standings()
         return found.indices.filter { found[$0]?.isLeader == true }
             .max { (found[$0]?.term ?? 0) < (found[$1]?.term ?? 0) }
     }
 
-    /// Of every node at the same time; nil where none answers.
+    /// Queries all nodes concurrently. An element is nil if that node does not respond.
     public func standings() async -> [Standing?] {
         await withTaskGroup(of: (Int, Standing?).self) { group in
             for place in nodes.indices { group.addTask { (place, await standing(of: place)) } }
             var found = [Standing?](repeating: nil, count: nodes.count)
-            for await (place, standing) in group { found[place] = standing }
+            for await (place, nodeStatus) in group { found[place] = nodeStatus }
             return found
         }
     }
 
-    /// Waits until these nodes answer, one leads, and all have applied what it had committed.
+    /// Waits until the given nodes respond, one of them is the leader, and all have applied the leader's commit index.
     public func settled(_ places: [Int], within limit: Duration) async throws(HarnessError) {
         let deadline = ContinuousClock.now + limit
         var target: UInt64?
@@ -109,14 +114,14 @@ extension Database {
                 if wanted.allSatisfy({ ($0?.applied ?? 0) >= goal }) { return }
             }
             for place in places {
-                // It will not come back by itself, and its last words say more than a time limit.
+                // A node that exited will not restart by itself, and the end of its log is more useful than a timeout.
                 if let end = nodes[place].unexpectedEnds.last, !nodes[place].isRunning {
                     throw HarnessError("\(end)\(NodeLogs.tail(nodes[place].logPath))", isFinding: true)
                 }
             }
             guard ContinuousClock.now < deadline, await pause(.milliseconds(50)) else {
-                let seen = zip(places, wanted).map { place, standing in
-                    standing.map { "\($0.node) \($0.role) term \($0.term) applied \($0.applied)/\($0.committed)" }
+                let seen = zip(places, wanted).map { place, status in
+                    status.map { "\($0.node) \($0.role) term \($0.term) applied \($0.applied)/\($0.committed)" }
                         ?? "\(name(of: place)) does not answer"
                 }
                 let logs = places.map { "\n\(name(of: $0)):" + NodeLogs.tail(nodes[$0].logPath) }.joined()

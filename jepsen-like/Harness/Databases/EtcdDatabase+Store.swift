@@ -2,13 +2,14 @@ import Client
 import Foundation
 import JSON
 
-/// Registers and sets over etcd's JSON gateway.
+/// Implements registers and sets on etcd's JSON gateway.
 ///
-/// Anything but a clear answer counts as unknown, because etcd promises no more about its errors.
+/// A write that was sent but got no successful response counts as unknown, because etcd's errors do not guarantee that
+/// it had no effect.
 extension EtcdDatabase {
     public func perform(_ operation: StoreOperation, on connection: NodeConnection) async -> Answer {
         switch operation {
-        // Of leases it has none to read by.
+        // etcd has no lease-based reads.
         case .read(let key), .readLeased(let key):
             await read(key, isSerializable: options.readsAreSerializable, connection)
         case .write(let key, let value, .always):

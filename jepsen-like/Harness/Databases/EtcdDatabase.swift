@@ -5,17 +5,18 @@ import JSON
 import Posix
 import Synchronization
 
-/// etcd, a database that this project did not write: what the harness is tested against.
+/// Runs etcd, an independently written database that is used to validate the harness itself.
 ///
-/// With its ordinary reads it must pass. With serializable ones, which its own documentation calls possibly stale
-/// ("Range ... serializable", etcd API reference), a partition must make the harness report stale reads. The cluster
-/// runs Debian's `etcd`, and nothing here changes what is judged.
+/// With its default reads, etcd must pass. With serializable reads, which its documentation says may be stale ("Range
+/// ... serializable", etcd API reference), a partition must make the harness report stale reads. The cluster runs
+/// Debian's `etcd`, and the checkers are the same as for Mneme.
 public final class EtcdDatabase: Database {
+    /// The configuration of the etcd cluster.
     public struct Options: Sendable {
         public var executable = "etcd"
         public var founders = 3
         public var directory: String
-        /// Reads are served by the asked node alone.
+        /// Whether the queried node serves reads locally, without consulting the leader.
         public var readsAreSerializable = false
         public var seed: UInt64 = 1
         public init(directory: String) { self.directory = directory }
@@ -33,6 +34,7 @@ public final class EtcdDatabase: Database {
     private let connections: [NodeConnection]
     private let members: MemberNames
 
+    /// Reserves ports and starts the fault proxy. The nodes are started by `start(_:)`.
     public init(_ options: Options, guardian: Guardian) async throws(HarnessError) {
         self.options = options
         self.guardian = guardian
@@ -75,7 +77,7 @@ public final class EtcdDatabase: Database {
     public func standing(of place: Int) async -> Standing? {
         guard nodes[place].isRunning, !nodes[place].isPaused else { return nil }
         let request = ClientRequest.post("/v3/maintenance/status", [:])
-        // Why it does not answer is the nemesis's business.
+        // Errors are expected while a fault is active, so they only mean that there is no status.
         guard let response = try? await connections[place].send(request, within: .seconds(1)), response.status == 200,
             let body = JSONValue(bytes: response.bodyBytes), let own = body["header"]?["member_id"]?.stringValue
         else { return nil }
@@ -88,11 +90,11 @@ public final class EtcdDatabase: Database {
     }
 }
 
-/// Which member id belongs to which place; learned from the members themselves.
+/// Maps etcd member ids to node indices. The ids are learned from the members' status responses.
 private final class MemberNames: Sendable {
     private let places = Mutex<[String: Int]>([:])
 
-    /// - Parameter decimal: the id as the JSON gateway writes it; on the wire it is hexadecimal.
+    /// - Parameter decimal: The id in decimal, as the JSON gateway returns it. The peer protocol uses hexadecimal.
     func learn(_ decimal: String, at place: Int) {
         guard let id = UInt64(decimal) else { return }
         places.withLock { $0[String(id, radix: 16)] = place }

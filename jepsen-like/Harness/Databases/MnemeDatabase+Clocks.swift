@@ -1,10 +1,11 @@
 import Client
 import JSON
 
-/// What nodes know of each other's clocks.
+/// Queries the state of clock synchronization between nodes.
 extension MnemeDatabase {
-    /// Waits until every node that runs has compared its clock with the others': until then it goes by its own.
-    /// - Returns: those that have not.
+    /// Waits until every running node has compared its clock with the other nodes' clocks. Until then a node trusts its
+    /// own.
+    /// - Returns: The indices of the nodes that have not done so within the limit.
     func withoutComparedClocks(within limit: Duration) async -> [Int] {
         let deadline = ContinuousClock.now + limit
         while true {

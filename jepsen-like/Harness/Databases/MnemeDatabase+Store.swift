@@ -1,9 +1,9 @@
 import Client
 import JSON
 
-/// Registers and sets over Mneme's API, and the one place that says what its answers mean.
+/// Implements registers and sets on Mneme's API, and maps its responses to operation results.
 ///
-/// An operation counts as failed only if the node promised that it had no effect.
+/// A write counts as failed only if the node guaranteed that it had no effect.
 extension MnemeDatabase {
     static let requestLimit = Duration.seconds(5)
 
@@ -64,13 +64,13 @@ extension MnemeDatabase {
         "/cluster/v1/registers/" + QueryString.percentEncoded(key)
     }
 
-    // MARK: what an answer means
+    // MARK: Interpreting responses
 
     enum Exchange {
         case answered(HTTPResponse)
         case lost(ExchangeError)
 
-        /// A read that was not answered has no effect, so it may be called failed.
+        /// The result of a read that got no response. A read has no effect, so it can safely count as failed.
         var readFailure: Answer {
             if case .lost(let error) = self { return .failed(error.description) }
             return .failed("no answer")
@@ -85,7 +85,7 @@ extension MnemeDatabase {
         }
     }
 
-    /// Sends a write and says how it ended (docs/consistency.md, "Writes").
+    /// Sends a write and classifies its outcome (docs/consistency.md, "Writes").
     public static func send(_ request: ClientRequest, on connection: NodeConnection) async -> Answer {
         switch await exchange(request, on: connection) {
         case .lost(let error):
@@ -94,18 +94,19 @@ extension MnemeDatabase {
             let text = "\(response.status) \(response.bodyText.prefix(200))"
             switch response.status {
             case 200..<300:
-                // An answer without a body is an answer all the same.
+                // A successful response does not need a JSON body.
                 let body = JSONValue(bytes: response.bodyBytes) ?? .null
                 return .ok(body, version: version(response), index: index(response))
             case 409, 412: return .mismatch
             case 400..<500: return .failed(text)
             case 503:
-                // Without the words "unknown" or "committed" a 503 promises that nothing was written and nothing will be.
+                // Unless its body says "unknown" or "committed", a 503 guarantees that the write did not and will not
+                // take effect.
                 let body = JSONValue(bytes: response.bodyBytes) ?? .null
                 if body["committed"]?.boolValue == true { return .unknown(text) }
                 let saysUnknown = body["outcome"]?.stringValue == "unknown"
                 return saysUnknown ? .unknown(text) : .failed(text)
-            // An action that could not be carried out once it was approved.
+            // An approved action could not be executed.
             case 500 where response.bodyText.contains("nothing changed"): return .failed(text)
             default: return .unknown(text)
             }
@@ -130,7 +131,7 @@ extension ClientRequest {
 }
 
 extension MnemeDatabase {
-    /// Asks something that changes nothing. 404 is an answer too: there is no such thing.
+    /// Sends a read-only request. A 404 counts as a successful read of `null`.
     static func read(_ request: ClientRequest, on connection: NodeConnection) async -> Answer {
         let answer = await exchange(request, on: connection)
         guard case .answered(let response) = answer else { return answer.readFailure }
@@ -141,13 +142,14 @@ extension MnemeDatabase {
         return .ok(body, version: version(response), index: index(response))
     }
 
-    /// A node may say that it cannot answer. Anything else is an answer, and a text that no judge will take for a right one.
+    /// Classifies an unexpected response to a read. A 5xx status counts as a failure. Any other becomes a successful
+    /// read of the response text, which every checker will flag as a wrong value.
     static func unexpected(_ response: HTTPResponse) -> Answer {
         let text = "\(response.status) \(response.bodyText.prefix(200))"
         return response.status >= 500 ? .failed(text) : .ok(.string(text), version: nil, index: index(response))
     }
 
-    /// All pages of a list, as one array. For lists that nobody changes meanwhile.
+    /// Reads all pages of a list into one array. The list must not change in the meantime.
     static func readAll(_ target: String, _ field: String, on connection: NodeConnection) async -> Answer {
         var rows: [JSONValue] = []
         var cursor = ""

@@ -5,38 +5,41 @@ import JSON
 import Posix
 import Synchronization
 
-/// Mneme as the harness runs it: real `mneme serve` processes, known to each other through the fault proxy.
+/// Runs a Mneme cluster of real `mneme serve` processes that reach each other through the fault proxy.
 ///
-/// The harness talks to nodes only through their public API.
+/// The harness talks to the nodes only through their public API.
 public final class MnemeDatabase: Database {
+    /// The configuration of the cluster and its nodes.
     public struct Options: Sendable {
         public var executable: String
         public var founders = 5
-        /// Prepared to join when somebody starts them.
+        /// The number of extra nodes that can join the cluster later.
         public var joiners = 0
         public var directory: String
-        /// Small, so that snapshots, cut logs and new segments happen within seconds.
+        /// Flags for `mneme serve`. The limits are small, so that snapshots, log truncation and new segments occur
+        /// within seconds.
         public var serveArguments = [
             "--segment-bytes", "9437184", "--checkpoint-bytes", "262144", "--keep-entries", "200", "--log-level",
             "info",
         ]
-        /// Where the embedding model is; nil runs without one.
+        /// The directory of the embedding model, or nil to run without one.
         public var modelDirectory: String?
-        /// What stands between the nodes and the system's clocks and disks; nil: nothing.
+        /// The preload libraries that inject clock and disk faults, or nil to run without them.
         public var shims: Shims?
-        /// The disks are small ones that write in place, on which no node may end for want of room.
+        /// Whether the disks are small and overwrite in place (no copy-on-write). No node may then exit for lack of
+        /// space.
         public var hasSmallDisks = false
-        /// Another build for the first start of single nodes, by place; every later start has the ordinary one.
+        /// Maps a node index to a different executable for that node's first start. Restarts always use `executable`.
         public var firstExecutables: @Sendable (Int) -> String? = { _ in nil }
-        /// A bug that a test build is to have.
+        /// The deliberate bug to enable in a test build.
         public var mutant: String?
-        /// Places of the nodes that have it; nil: all.
+        /// The indices of the nodes that have the bug, or nil for all nodes.
         public var mutantPlaces: Set<Int>?
-        /// The executable knows named points at which it can be told to die.
+        /// Whether the executable supports failpoints.
         public var isTestBuild = false
-        /// Nodes live in network namespaces instead of behind the proxy.
+        /// If set, the nodes run in these network namespaces instead of behind the proxy.
         public var namespaces: NetworkNamespaces?
-        /// Nodes and clients speak TLS.
+        /// Whether nodes and clients use TLS.
         public var usesTLS = false
         public var seed: UInt64 = 1
 
@@ -51,20 +54,24 @@ public final class MnemeDatabase: Database {
     public let founderCount: Int
     public let proxy: FaultProxy?
     public let options: Options
-    /// Of this run alone: a port may have belonged to a node of another cluster a moment ago, whose peers still dial it.
+    /// Unique per run, because a port may recently have belonged to another cluster's node whose peers still connect to
+    /// it.
     let clusterName = "chaos-\(UInt64.random(in: .min ... .max))"
     private let guardian: Guardian
     private let httpPorts: [Int]
-    /// Where the nodes really listen for each other.
+    /// The ports on which the nodes actually listen for their peers.
     let raftPorts: [Int]
-    /// Where the others think they do.
+    /// The ports that the nodes advertise to their peers. The proxy forwards them to `raftPorts`.
     private let proxyPorts: [Int]
     let tls: ClusterTLS?
     private let connections: [NodeConnection]
-    /// Places whose directory says more than the command line: nodes that joined, or took the place of another.
+    /// The nodes that joined or replaced another node. They take their identity from their data directory, not from
+    /// flags.
     private let joined = Mutex<Set<Int>>([])
     private let begun = Mutex<Set<Int>>([])
 
+    /// Reserves ports, creates TLS certificates if needed and starts the fault proxy. The nodes are started by
+    /// `start(_:)`.
     public init(_ options: Options, guardian: Guardian) async throws(HarnessError) {
         self.options = options
         self.guardian = guardian
@@ -101,42 +108,43 @@ public final class MnemeDatabase: Database {
     }
 
     public func endpoint(of place: Int) -> Endpoint { connections[place].endpoint }
-    /// Everything of one node, so that its data directory has a parent of its own.
+    /// Returns the directory for all files of one node, which gives its data directory a separate parent.
     public func nodeDirectory(of place: Int) -> String { "\(options.directory)/\(name(of: place))" }
     public func dataDirectory(of place: Int) -> String { nodeDirectory(of: place) + "/data" }
-    /// As the cluster knows the node.
+    /// Returns the Raft address under which the cluster knows the node.
     public func peerAddress(of place: Int) -> String { "\(endpoint(of: place).host):\(proxyPorts[place])" }
 
-    // MARK: processes
+    // MARK: Processes
 
     public func start(_ place: Int) async throws(HarnessError) { try await start(place, dyingAt: nil) }
 
-    /// - Parameter failpoint: where a test build ends itself by signal 9, this once.
+    /// - Parameter failpoint: The failpoint at which a test build kills itself with SIGKILL. It applies to this start
+    ///   only.
     func start(_ place: Int, dyingAt failpoint: String?) async throws(HarnessError) {
         guard !nodes[place].isRunning else { return }
-        var words = commonArguments(place)
+        var arguments = commonArguments(place)
         if !joined.withLock({ $0.contains(place) }) {
             guard place < founderCount else { throw HarnessError("\(name(of: place)) has not joined the cluster yet") }
-            words += ["--node-id", "\(place + 1)", "--cluster-id", clusterName]
-            for founder in 0..<founderCount { words += ["--peer", "\(founder + 1)=\(peerAddress(of: founder))"] }
+            arguments += ["--node-id", "\(place + 1)", "--cluster-id", clusterName]
+            for founder in 0..<founderCount { arguments += ["--peer", "\(founder + 1)=\(peerAddress(of: founder))"] }
         }
-        try await launch(place, words, dyingAt: failpoint)
+        try await launch(place, arguments, dyingAt: failpoint)
     }
 
-    /// The directory of a stopped node says by itself who it is now.
+    /// Records that a stopped node has a new identity, which it will read from its data directory on the next start.
     func becameAnother(_ place: Int) { joined.withLock { _ = $0.insert(place) } }
 
-    /// Starts a node that asks the cluster to take it in.
-    /// - Parameter replaced: id of the voter that leaves when this one votes.
+    /// Starts a node that requests to join the cluster.
+    /// - Parameter replaced: The id of the voter to remove once this node becomes a voter.
     public func join(_ place: Int, replacing replaced: UInt64? = nil) async throws(HarnessError) {
         let through = (0..<nodes.count).filter { $0 != place && nodes[$0].isRunning }.map {
             endpoint(of: $0).url
         }
-        var words = commonArguments(place)
-        words += ["--join", through.joined(separator: ","), "--advertise", peerAddress(of: place)]
-        if let replaced { words += ["--replaces", "\(replaced)"] }
+        var arguments = commonArguments(place)
+        arguments += ["--join", through.joined(separator: ","), "--advertise", peerAddress(of: place)]
+        if let replaced { arguments += ["--replaces", "\(replaced)"] }
         joined.withLock { _ = $0.insert(place) }
-        try await launch(place, words)
+        try await launch(place, arguments)
     }
 
     private func commonArguments(_ place: Int) -> [String] {
@@ -171,7 +179,7 @@ public final class MnemeDatabase: Database {
         if let group = nodes[place].processID { try guardian.watch(group: group, of: nodes[place].logPath) }
     }
 
-    // MARK: questions
+    // MARK: Queries
 
     public func standing(of place: Int) async -> Standing? {
         let request = ClientRequest(method: "GET", target: "/cluster/v1/status")
@@ -183,10 +191,10 @@ public final class MnemeDatabase: Database {
             committed: number("commit_index"), applied: number("applied_index"), digest: body["digest"]?.stringValue)
     }
 
-    /// A question to one node that does not go into the history; nil when it does not answer with 200.
+    /// Sends a request that is not recorded in the history. Returns the JSON body, or nil unless the status is 200.
     public func json(_ request: ClientRequest, _ place: Int, within limit: Duration = .seconds(1)) async -> JSONValue? {
         guard nodes[place].isRunning, !nodes[place].isPaused else { return nil }
-        // Why it does not answer is the nemesis's business.
+        // Errors are expected while a fault is active, so they only mean that there is no response.
         guard let response = try? await connections[place].send(request, within: limit), response.status == 200 else {
             return nil
         }

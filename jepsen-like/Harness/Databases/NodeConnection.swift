@@ -3,9 +3,10 @@ import JSON
 import NIOCore
 import NIOPosix
 
-/// The HTTP connection of one client process to one node.
+/// An HTTP connection from one client process to one node.
 ///
-/// Each request is sent exactly once: a harness that silently repeated writes would find its own bugs.
+/// Each request is sent exactly once, because a hidden retry of a write would cause anomalies that are the harness's
+/// own fault.
 public actor NodeConnection {
     public nonisolated let endpoint: Endpoint
     private let eventLoop: any EventLoop
@@ -18,17 +19,17 @@ public actor NodeConnection {
 
     deinit { connection?.close() }
 
-    /// - Returns: any answer, whatever its status.
+    /// Sends the request, connecting first if needed, and returns the response whatever its status.
     public func send(_ request: ClientRequest, within limit: Duration) async throws(ExchangeError) -> HTTPResponse {
         let bytes: ByteBuffer
         do throws(ClientError) { bytes = try request.encoded(for: endpoint) } catch {
-            throw .malformed("the harness made a bad request: \(error)")
+            throw .malformed("the harness built an invalid request: \(error)")
         }
         let open = try await opened()
         do {
             return try await open.exchange(bytes, timeout: .milliseconds(limit.milliseconds)).get()
         } catch {
-            // Its state is not known any more; the next request gets a fresh one.
+            // The connection's state is now unknown, so the next request opens a new one.
             open.close()
             connection = nil
             throw error as? ExchangeError ?? .malformed("\(error)")
@@ -49,7 +50,7 @@ public actor NodeConnection {
 }
 
 extension JSONValue {
-    /// nil for what is not JSON: to a client that is no answer.
+    /// Parses the bytes, or returns nil if they are not valid JSON.
     init?(bytes: [UInt8]) {
         do throws(JSONError) { self = try JSONValue.parse(bytes) } catch { return nil }
     }

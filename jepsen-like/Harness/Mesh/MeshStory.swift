@@ -2,20 +2,21 @@ import Client
 import HistoryCheckers
 import JSON
 
-/// What one client does to one thing through one store, from its first memory to its last change.
+/// A sequence of changes that one client makes to one subject through one store.
 ///
-/// It covers every kind of change that stores tell each other. It stops after a change of unknown outcome, which may
-/// still be under way.
+/// Together the scenarios cover every kind of change that stores replicate. A scenario stops after a change with an
+/// unknown outcome, because that change may still be in flight.
 struct MeshStory {
-    /// Nothing more can be done to this thing.
+    /// Thrown when the scenario cannot continue.
     struct End: Error {}
 
     private static let pauseMilliseconds = 120.0
 
     var worker: Worker
     let mesh: StoreMesh
-    /// Of the store.
+    /// The index in `StoreMesh.names` of the store that receives the requests.
     let place: Int
+    /// The unique name of the scenario's subject, which is also used as its namespace.
     let thing: String
 
     init(_ worker: Worker, _ mesh: StoreMesh) {
@@ -38,11 +39,11 @@ struct MeshStory {
             default: try await writeShared()
             }
         } catch {
-            // The next story is about something else.
+            // Nothing to clean up: the next scenario uses a new subject.
         }
     }
 
-    // MARK: stories
+    // MARK: Scenarios
 
     private mutating func changeMemory() async throws(End) {
         var (name, content) = (word("n"), word("c"))
@@ -85,7 +86,7 @@ struct MeshStory {
             ("source_id", .string(source)), ("target_id", .string(target)), ("relation", .string(relation)),
         ])
         _ = try await change("link", "link", to: relation, .post("/api/v1/links", .object(body)))
-        // A node of v0.6.3 tells nobody that a link went.
+        // A v0.6.3 node does not replicate the removal of a link.
         guard !isFormer else { return }
         switch Int.random(in: 0..<3, using: &worker.dice) {
         case 0: _ = try await change("unlink", "link", to: nil, .with("DELETE", "/api/v1/links", .object(body)))
@@ -106,7 +107,7 @@ struct MeshStory {
         let asked = memory("request", name, content)
         let answer = try await change("ask", "request", to: "pending", .post("/api/v1/memories", asked))
         let id: String
-        if let told = answer["pending_id"]?.stringValue { id = told } else { id = try await pendingID() }
+        if let returnedID = answer["pending_id"]?.stringValue { id = returnedID } else { id = try await pendingID() }
         let isApproval = worker.dice.chance(2, of: 3)
         if worker.dice.chance(1, of: 6) { return }
         var request = ClientRequest.post("/api/v1/pending/\(id)/\(isApproval ? "approve" : "reject")", [:])
@@ -114,10 +115,10 @@ struct MeshStory {
         let end = isApproval ? "approved: \(live(name, content))" : "rejected"
         let decided = try await change(isApproval ? "approve" : "reject", "request", to: end, request)
         guard isApproval, worker.dice.chance(1, of: 2) else { return }
-        // What was made is changed before everybody has heard of the approval.
+        // Update the newly created memory before the approval has reached every store.
         let made: String
-        if let told = decided["memory_id"]?.stringValue {
-            made = told
+        if let returnedID = decided["memory_id"]?.stringValue {
+            made = returnedID
         } else {
             made = try await storedID("request", name)
         }
@@ -151,7 +152,7 @@ struct MeshStory {
         }
     }
 
-    /// A memory that clients of every store write, under a title that is always the same.
+    /// Writes a memory with a fixed title, which clients of the other stores write too.
     private mutating func writeShared() async throws(End) {
         let shared = "s\(worker.bed.uniqueNumber() / 200)"
         let content = word("c")
@@ -160,7 +161,7 @@ struct MeshStory {
         _ = try await change("write", "memory", of: shared, to: text, .post("/api/v1/memories", body))
     }
 
-    // MARK: requests
+    // MARK: Requests
 
     private func word(_ kind: String) -> String { "\(kind)\(worker.bed.uniqueNumber())" }
     private func live(_ name: String, _ content: String) -> String {
@@ -176,11 +177,11 @@ struct MeshStory {
         ]
     }
 
-    /// - Returns: its id.
+    /// Stores a memory and returns its id.
     private mutating func store(_ kind: String, _ name: String, _ content: String) async throws(End) -> String {
         let request = ClientRequest.post("/api/v1/memories", memory(kind, name, content))
         let answer = try await change("store", kind, to: live(name, content), request)
-        // An answer that too few stores have it does not name it.
+        // A `quorum_not_met` response has no id, so it must be looked up.
         if let id = answer["id"]?.stringValue { return id }
         return try await storedID(kind, name)
     }
@@ -212,8 +213,9 @@ struct MeshStory {
         return NodeConnection(mesh.endpoint(of: place, worker.bed.database))
     }
 
-    /// - Parameter value: what the fact is once the change happened.
-    /// - Returns: the answer, which says nothing when too few stores took the change in time.
+    /// Sends a change and records it in the history.
+    /// - Parameter value: The value that the stores must hold once the change has taken effect.
+    /// - Returns: The response body, or null if too few stores acknowledged the change in time.
     private mutating func change(
         _ how: String, _ kind: String, of thing: String? = nil, to value: String?, _ request: ClientRequest
     ) async throws(End) -> JSONValue {
@@ -229,7 +231,8 @@ struct MeshStory {
         return body["answer"] ?? .null
     }
 
-    /// A store that too few others answered says so with 503, and has the change all the same.
+    /// Sends a write to a store. A 503 `quorum_not_met` counts as success, because the store has still applied the
+    /// change locally.
     static func send(_ request: ClientRequest, on connection: NodeConnection) async -> Answer {
         let response: HTTPResponse
         do throws(ExchangeError) {

@@ -2,16 +2,16 @@ import Client
 import HistoryCheckers
 import JSON
 
-/// A cluster beside other stores: a single Mneme node and two of v0.6.3, all of which tell each other what changed.
+/// Federates the cluster with a single Mneme node and two v0.6.3 nodes, and checks that all four stores converge.
 ///
-/// Every second client uses registers of the cluster, which stay linearizable whatever the others do. The rest changes
-/// memories, links, requests, standards and names through all four stores. The stores get a limited time to converge,
-/// and none is judged before it has had that time.
+/// Half of the clients use the cluster's registers, which must stay linearizable whatever the other stores do. The rest
+/// change memories, links, approval requests, namespace standards and entity names through all four stores. The stores
+/// get a limited time to converge before they are checked.
 public struct MeshWorkload: Workload {
     public let name = "mesh"
-    public let summary = "a cluster, a single node and two of v0.6.3 tell each other every kind of change"
+    public let summary = "a cluster, a single node and two v0.6.3 nodes replicate every kind of change to each other"
     public let isInMesh = true
-    /// Far more than two looks at each other and the longest pause of a sender, which is ten seconds.
+    /// Far longer than two catch-up intervals plus a sender's maximum backoff of ten seconds.
     private static let settleLimit = Duration.seconds(90)
     private static let lookPause = Duration.seconds(3)
     private let registers = RegisterWorkload()
@@ -26,9 +26,9 @@ public struct MeshWorkload: Workload {
 
     public func step(_ worker: inout Worker) async {
         guard let mesh = worker.bed.mesh, worker.number.isMultiple(of: 2) else { return await registers.step(&worker) }
-        var story = MeshStory(worker, mesh)
-        await story.play()
-        worker = story.worker
+        var scenario = MeshStory(worker, mesh)
+        await scenario.play()
+        worker = scenario.worker
     }
 
     public func finish(_ worker: inout Worker) async {
@@ -43,19 +43,19 @@ public struct MeshWorkload: Workload {
         }
     }
 
-    /// Looks until nothing is wrong twice in a row: a row that was late may undo what was right a moment ago.
+    /// Reads all stores until the check passes twice in a row, because a late row can undo a state that was correct.
     private static func settled(_ mesh: StoreMesh, _ bed: TestBed) async -> [String: [String: String]] {
         let deadline = ContinuousClock.now + settleLimit
         let calls: [Call]
         do throws(HistoryError) { calls = try Call.pair(bed.recorder.events) } catch {
-            // The judge of the whole history says so.
+            // The final check reports a history that cannot be paired.
             return await look(mesh, bed)
         }
-        var goodLooks = 0
+        var passes = 0
         while true {
             let found = await look(mesh, bed)
-            goodLooks = MeshJudge.judge(calls, finally: found).result == .valid ? goodLooks + 1 : 0
-            guard goodLooks < 2, ContinuousClock.now < deadline, await pause(lookPause) else { return found }
+            passes = MeshJudge.judge(calls, finally: found).result == .valid ? passes + 1 : 0
+            guard passes < 2, ContinuousClock.now < deadline, await pause(lookPause) else { return found }
         }
     }
 

@@ -2,39 +2,42 @@ import Client
 import HistoryCheckers
 import JSON
 
-/// What a store holds, as the facts that the judge of a mesh compares.
+/// The contents of one store, normalized to key-value entries that the mesh checker compares.
 ///
-/// Both kinds of store yield the same text for a fact. Every row of the mesh's namespaces is included, because a row
-/// that nobody made is a finding.
+/// Mneme and v0.6.3 yield the same text for the same entry. Every row in the mesh's namespaces is included, because a
+/// row that no client created is a violation.
 struct StoreFacts {
-    /// How a live memory reads: the end of its title, its content and its tags.
+    /// Formats a live memory as the last word of its title, its content and its tags.
     static func text(name: String, content: String, tags: [String]) -> String {
         "\(name) = \(content) [\(tags.joined(separator: ","))]"
     }
     static let archived = "archived"
 
     private(set) var facts: [String: String] = [:]
-    /// Of live memories, by id.
+    /// The titles of the live memories, keyed by id.
     private var titles: [String: Title] = [:]
     private var ids: [Title: String] = [:]
 
-    /// `t17 memory blue` in the namespace `t17`: the thing, the kind of fact, and a name.
+    /// A parsed title. For example, `t17 memory blue` in the namespace `t17` consists of the subject, the kind of entry
+    /// and a name.
     private struct Title: Hashable {
         var thing: String
         var kind: String
         var name: String
 
-        /// - Returns: nil for a row that is none of the mesh's, such as the standard of a namespace.
+        /// - Returns: Nil for a row that the workload did not create, such as a namespace standard.
         init?(_ row: JSONValue) {
             let words = (row["title"]?.stringValue ?? "").split(separator: " ").map(String.init)
             guard words.count == 3, row["namespace"]?.stringValue == words[0] else { return nil }
-            (thing, kind, name) = (words[0], words[1], words[2])
+            thing = words[0]
+            kind = words[1]
+            name = words[2]
         }
     }
 
-    // MARK: reading
+    // MARK: Reading
 
-    /// - Returns: nil when the store does not answer.
+    /// Reads the entries of a v0.6.3 node, or returns nil if it does not respond.
     static func ofFormer(_ place: Int, _ mesh: StoreMesh) async -> [String: String]? {
         guard let state = await mesh.ask(place, ClientRequest(method: "GET", target: "/_test/state")) else {
             return nil
@@ -52,7 +55,8 @@ struct StoreFacts {
         return view.facts
     }
 
-    /// - Parameter known: things of each kind that have to be asked for one by one.
+    /// Reads the entries of a Mneme store, or returns nil if it does not respond.
+    /// - Parameter known: Returns the subjects of the given kind, which must be queried one by one.
     static func ofMneme(_ endpoint: Endpoint, known: (String) -> [String]) async -> [String: String]? {
         let connection = NodeConnection(endpoint)
         func get(_ target: String) async -> JSONValue? {
@@ -100,7 +104,7 @@ struct StoreFacts {
         return view.facts
     }
 
-    // MARK: rows
+    // MARK: Rows
 
     private mutating func take(memories: [JSONValue], withRows: Bool) {
         for row in memories {
@@ -110,13 +114,14 @@ struct StoreFacts {
             let tags = (row["tags"]?.arrayValue ?? []).compactMap(\.stringValue)
             let text = Self.text(name: title.name, content: row["content"]?.stringValue ?? "", tags: tags)
             let fact = "\(title.kind) \(title.thing)"
-            // Two rows of one thing are a finding, and have to read like one.
+            // Two rows for one subject are a violation, so both are kept in the entry.
             facts[fact] = facts[fact].map { [$0, text].sorted().joined(separator: " and ") } ?? text
             if withRows { facts["\(MeshJudge.rowKind) \(fact)"] = Self.columns(row, title) }
         }
     }
 
-    /// What two Mneme stores have in common beyond the text. A memory that was made at two stores keeps two ids.
+    /// Returns the other columns on which two Mneme stores must agree. A memory that was created on two stores keeps
+    /// two ids, so its id, creation time and metadata are left out.
     private static func columns(_ row: JSONValue, _ title: Title) -> String {
         var names = ["priority", "confidence", "tier", "source", "updated_at"]
         if title.kind != "request", !title.thing.hasPrefix("s") { names += ["id", "created_at", "metadata"] }
@@ -131,7 +136,7 @@ struct StoreFacts {
         }
     }
 
-    /// An approved request and what it made are one fact.
+    /// Adds approval requests. An approved request and the memory that it created form one entry.
     private mutating func take(requests: [JSONValue]) {
         for row in requests {
             guard let title = row["payload"].flatMap(Title.init) else { continue }

@@ -5,38 +5,39 @@ import HistoryCheckers
 import JSON
 import Posix
 
-/// Four stores that federate: the cluster under test, a single Mneme node, and two nodes of v0.6.3.
+/// Four federated stores: the cluster under test, a single Mneme node and two v0.6.3 nodes.
 ///
-/// Each knows the three others by ports of the proxy between stores. A node of v0.6.3 wants every store to have a
-/// write, so that its answer says whether a change was heard everywhere: what was not, it never tells again. This code
-/// starts and stops only the processes beside the cluster, never the cluster's own nodes.
+/// Each store reaches the other three through `StoreProxy`. The v0.6.3 nodes use a write quorum of all stores, so that
+/// a response shows whether the change reached every store; v0.6.3 never resends a change that did not. This type
+/// starts and stops only the stores outside the cluster.
 public final class StoreMesh: Sendable {
-    /// By place; the judge knows them by these names.
+    /// The store names that the checker uses, by store index.
     static let names = [MeshJudge.cluster, MeshJudge.single] + MeshJudge.formerStores
     static let formerPlaces = [2, 3]
     private static let startLimit = Duration.seconds(30)
-    /// Between two looks of a store at the others.
+    /// The interval at which a store pulls changes from the other stores.
     private static let catchUpSeconds = 2
     private static let quorumTimeoutMilliseconds = 1_000
 
     let proxy = StoreProxy()
     let single: MnemeDatabase
-    /// The nodes of v0.6.3, from place 2 on.
+    /// The v0.6.3 nodes, which have store indices 2 and 3.
     let formerNodes: [NodeProcess]
     private let formerEndpoints: [Endpoint]
     private let formerExecutable: String
     private let directory: String
     private let guardian: Guardian
-    /// Of each direction of each pair.
+    /// The proxy port for each direction of each pair of stores.
     private let ports: [Link: Int]
 
-    /// - Parameter directory: for the data of the stores beside the cluster.
+    /// - Parameter directory: The parent directory for the data of the stores outside the cluster.
     init(_ options: RunOptions, directory: String, guardian: Guardian) async throws(HarnessError) {
         self.directory = directory
         self.guardian = guardian
         formerExecutable = options.libraries + "/mneme-former-peer"
         guard FileManager.default.isExecutableFile(atPath: formerExecutable) else {
-            throw HarnessError("\(formerExecutable) is not there: build it with the harness (make mesh-chaos does)")
+            throw HarnessError(
+                "\(formerExecutable) does not exist: build it with the harness (make mesh-chaos does this)")
         }
         try RunDirectory.make(directory)
         let links = Link.all(of: StoreMesh.names.count).sorted { ($0.from, $0.to) < ($1.from, $1.to) }
@@ -54,7 +55,7 @@ public final class StoreMesh: Sendable {
         for (link, port) in ports { try await proxy.listen(link, port: port) }
     }
 
-    /// What the nodes of the cluster need on their command lines.
+    /// The federation flags for the cluster's nodes.
     var clusterArguments: [String] { Self.serveArguments(of: 0, ports) }
 
     private static func urls(for place: Int, _ ports: [Link: Int]) -> String {
@@ -62,7 +63,8 @@ public final class StoreMesh: Sendable {
             .joined(separator: ",")
     }
 
-    /// W = 2 of 4: an answer waits for one other store, whichever is the first.
+    /// Returns the federation flags of a Mneme store. With a write quorum of 2 of 4, a write waits for any one other
+    /// store.
     private static func serveArguments(of place: Int, _ ports: [Link: Int]) -> [String] {
         [
             "--quorum-writes", "2", "--quorum-peers", urls(for: place, ports), "--quorum-timeout-ms",
@@ -70,9 +72,10 @@ public final class StoreMesh: Sendable {
         ]
     }
 
-    // MARK: life
+    // MARK: Lifecycle
 
-    /// - Parameter cluster: its nodes, which may not run yet.
+    /// Points the proxy at all four stores and starts those outside the cluster.
+    /// - Parameter cluster: The cluster under test. Its nodes need not be running yet.
     func start(beside cluster: any Database) async throws(HarnessError) {
         let nodes = (0..<cluster.founderCount).map(cluster.endpoint)
         for (place, endpoints) in [nodes, [single.endpoint(of: 0)], [formerEndpoints[0]], [formerEndpoints[1]]]
@@ -84,7 +87,7 @@ public final class StoreMesh: Sendable {
         try await single.settled([0], within: Self.startLimit)
     }
 
-    /// Starts those that do not run.
+    /// Starts every store outside the cluster that is not running.
     func startAll() async throws(HarnessError) {
         for place in 1..<Self.names.count { try await start(place) }
     }
@@ -106,7 +109,7 @@ public final class StoreMesh: Sendable {
         let deadline = ContinuousClock.now + Self.startLimit
         while await ask(place, ClientRequest(method: "GET", target: "/api/v1/health")) == nil {
             guard node.isRunning, ContinuousClock.now < deadline, await pause(.milliseconds(50)) else {
-                throw HarnessError("\(node.name) does not answer after its start\(NodeLogs.tail(node.logPath))")
+                throw HarnessError("\(node.name) does not respond after starting\(NodeLogs.tail(node.logPath))")
             }
         }
     }
@@ -115,10 +118,10 @@ public final class StoreMesh: Sendable {
         place == 1 ? single.nodes[0] : formerNodes[place - Self.formerPlaces[0]]
     }
 
-    /// Of all stores beside the cluster.
+    /// The processes of all stores outside the cluster.
     var processes: [NodeProcess] { single.nodes + formerNodes }
 
-    /// Every link is open, every store runs, and none of v0.6.3 is out of sorts.
+    /// Opens every link, starts or resumes every store, and clears the faults of the v0.6.3 nodes.
     func heal() async throws(HarnessError) {
         await proxy.healAll()
         if single.nodes[0].isPaused { _ = single.nodes[0].resume() }
@@ -126,25 +129,25 @@ public final class StoreMesh: Sendable {
         for place in Self.formerPlaces { try await setFault("none", at: place) }
     }
 
-    /// - Parameter fault: a name of `POST /_test/fault`.
+    /// - Parameter fault: A fault name that `POST /_test/fault` accepts.
     func setFault(_ fault: String, at place: Int) async throws(HarnessError) {
         let body: JSONValue = ["fault": .string(fault), "milliseconds": 1_500]
         guard await ask(place, .post("/_test/fault", body)) != nil else {
-            throw HarnessError("\(Self.names[place]) does not take the fault '\(fault)'")
+            throw HarnessError("cannot set the fault '\(fault)' on \(Self.names[place])")
         }
     }
 
     func stop() async {
         for node in formerNodes { node.killAtOnce() }
         await single.stop()
-        // Whoever does not die of signal 9 within ten seconds is left to the guardian.
+        // A process that survives SIGKILL for ten seconds is left to the cleanup guardian.
         for node in formerNodes { _ = try? await node.kill() }
         await proxy.stop()
     }
 
-    // MARK: questions
+    // MARK: Queries
 
-    /// - Parameter nodes: of the cluster; a request to it goes to the one at `turn`.
+    /// Returns the endpoint of a store. For the cluster, `turn` selects the node.
     func endpoint(of place: Int, _ cluster: any Database, turn: Int = 0) -> Endpoint {
         switch place {
         case 0: cluster.endpoint(of: turn % cluster.founderCount)
@@ -153,10 +156,11 @@ public final class StoreMesh: Sendable {
         }
     }
 
-    /// A question to a store beside the cluster that does not go into the history; nil when it does not answer with 200.
+    /// Sends an unrecorded request to a store outside the cluster. Returns the JSON body, or nil unless the status is
+    /// 200.
     func ask(_ place: Int, _ request: ClientRequest) async -> JSONValue? {
         let endpoint = place == 1 ? single.endpoint(of: 0) : formerEndpoints[place - Self.formerPlaces[0]]
-        // Why it does not answer is the nemesis's business.
+        // Errors are expected while a fault is active, so they only mean that there is no response.
         guard let response = try? await NodeConnection(endpoint).send(request, within: .seconds(5)),
             response.status == 200
         else { return nil }

@@ -1,23 +1,18 @@
-// Stands between stores that tell each other what changed, and does to their requests what it is told to.
-//
-// Every store knows every other by a port of its own here, so each direction of each pair has a rule of its own. The
-// proxy runs on one event loop. It leaves client traffic alone and does not inspect what it passes on.
-
 import Client
 import Foundation
 import NIOCore
 import NIOPosix
 
-/// What becomes of the requests from one store to another.
+/// The fault that `StoreProxy` applies to requests from one store to another.
 enum StoreRule: Hashable, Sendable {
     case open
-    /// Connections end, and new ones at once.
+    /// Existing connections are closed, and new ones are closed immediately.
     case reset
-    /// Requests wait, and arrive late when the link is back, also those whose sender has given up.
+    /// Requests are held and delivered when the link heals, even if their sender has given up.
     case hold
-    /// Requests arrive, and their answers vanish.
+    /// Requests are delivered, but their responses are dropped.
     case mute
-    /// Everything comes so many milliseconds later, in both directions.
+    /// Requests and responses are delayed by this many milliseconds.
     case slow(Int)
 
     var name: String {
@@ -31,6 +26,10 @@ enum StoreRule: Hashable, Sendable {
     }
 }
 
+/// A TCP proxy that injects faults into the requests between federated stores.
+///
+/// Each direction of each pair of stores has its own port, and therefore its own rule. The proxy runs on one event
+/// loop. It does not carry client traffic and does not inspect the bytes that it forwards.
 final class StoreProxy: Sendable {
     private let group: MultiThreadedEventLoopGroup
     private let core: NIOLoopBoundBox<StoreProxyCore>
@@ -43,7 +42,7 @@ final class StoreProxy: Sendable {
         core = NIOLoopBoundBox.makeBoxSendingValue(StoreProxyCore(loop: loop), eventLoop: loop)
     }
 
-    /// Takes the requests of one store to another on a port.
+    /// Listens on the port for the requests of one link.
     func listen(_ link: Link, port: Int) async throws(HarnessError) {
         let core = core
         let channel: any Channel
@@ -63,7 +62,7 @@ final class StoreProxy: Sendable {
         await run { $0.listeners.append(channel) }
     }
 
-    /// Where a store is reached: a cluster at each of its nodes, in turn.
+    /// Sets the endpoints of a store. Connections to a cluster go to its nodes round-robin.
     func lead(to place: Int, at endpoints: [Endpoint]) async { await run { $0.endpoints[place] = endpoints } }
 
     func set(_ links: Set<Link>, _ rule: StoreRule) async {
@@ -73,22 +72,22 @@ final class StoreProxy: Sendable {
         }
     }
 
-    /// Delays everything on every link, also when it is healed.
+    /// Sets a delay that applies to every link, even after it is healed.
     func setBaseDelay(milliseconds: Int) async { await run { $0.baseDelayMilliseconds = milliseconds } }
 
     func healAll() async { await set(await run { Set($0.rules.keys) }, .open) }
 
-    /// Connections and pieces of requests or answers that a rule kept from passing as they were.
+    /// Returns the number of connections and chunks of data that a fault has affected on these links.
     func disturbed(on links: Set<Link>) async -> Int {
         await run { core in links.reduce(0) { $0 + (core.disturbed[$1] ?? 0) } }
     }
 
-    /// Pieces of requests that were passed on to a store.
+    /// Returns the number of request chunks that have been forwarded to a store.
     func passed(to place: Int) async -> Int { await run { $0.passed[place] ?? 0 } }
 
     func stop() async {
         await run { $0.stop() }
-        // Nothing is left that could fail to end.
+        // A shutdown error does not matter, because all channels are already closed.
         try? await group.shutdownGracefully()
     }
 
@@ -100,7 +99,7 @@ final class StoreProxy: Sendable {
     }
 }
 
-/// The state behind the proxy. Lives on one event loop.
+/// The state of `StoreProxy`, confined to its event loop.
 private final class StoreProxyCore {
     let loop: any EventLoop
     var listeners: [any Channel] = []
@@ -126,7 +125,7 @@ private final class StoreProxyCore {
     }
 }
 
-/// One connection from a store to another.
+/// A proxied connection from one store to another.
 private final class StoreConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
@@ -135,12 +134,14 @@ private final class StoreConnection: ChannelInboundHandler {
     private var front: (any Channel)?
     private var back: (any Channel)?
     private var isConnecting = false
-    /// The dialler has gone, but what it sent is still on its way.
+    /// Whether the sender has disconnected. Data that it already sent is still delivered.
     private var isAbandoned = false
-    /// An answer was left out, so the dialler would take the next one for it.
+    /// Whether a response was dropped. The connection cannot be reused, or the sender would match the next response to
+    /// the wrong request.
     private var isBroken = false
     private var waiting: [ByteBuffer] = []
-    /// When the last piece that was late goes on; none overtakes it, also when the link is no longer slow.
+    /// The time at which the last delayed chunk is sent. Later chunks never overtake it, even after the delay is
+    /// removed.
     private var lastDeparture = NIODeadline.now()
 
     init(core: StoreProxyCore, link: Link) {
@@ -190,11 +191,11 @@ private final class StoreConnection: ChannelInboundHandler {
     private func advance() {
         guard rule != .hold, !waiting.isEmpty, core.connections[ObjectIdentifier(self)] != nil else { return }
         guard let back else { return connect() }
-        let pieces = waiting
+        let chunks = waiting
         waiting = []
-        core.passed[link.to, default: 0] += pieces.count
+        core.passed[link.to, default: 0] += chunks.count
         delayed {
-            for piece in pieces { back.write(piece, promise: nil) }
+            for chunk in chunks { back.write(chunk, promise: nil) }
             back.flush()
         }
     }
@@ -236,7 +237,7 @@ private final class StoreConnection: ChannelInboundHandler {
     }
 
     fileprivate func answered(_ bytes: ByteBuffer) {
-        // Whoever went away does not hear what became of it.
+        // The sender has disconnected, so the response is discarded.
         if isAbandoned { return end() }
         if rule == .mute {
             core.disturbed[link, default: 0] += 1
@@ -248,7 +249,7 @@ private final class StoreConnection: ChannelInboundHandler {
     }
 }
 
-/// The other side of a connection.
+/// Handles the connection to the target store and relays its responses.
 private final class StoreAnswers: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     private let connection: StoreConnection

@@ -2,20 +2,21 @@ import Client
 import HistoryCheckers
 import JSON
 
-/// Clients reuse a few titles across a cluster, a single Mneme node and two v0.6.3 nodes, and no acknowledged memory may
+/// Clients reuse a few titles across a cluster, a single Mneme node and two v0.6.3 nodes, and no acknowledged memory
+/// may
 /// be lost (`TitleStory`, `TitleJudge`).
 public struct TitleWorkload: Workload {
     public static let plain = TitleWorkload(name: "titles", delayMilliseconds: 0)
     public static let delayed = TitleWorkload(name: "titles-delayed", delayMilliseconds: 50)
 
     private static let storyLength = 10
-    /// Far more than two catch-ups and the longest backoff of a sender.
+    /// Far longer than two catch-up intervals plus a sender's maximum backoff.
     private static let settleLimit = Duration.seconds(90)
     /// Longer than the catch-up interval and the relay delay.
     private static let checkPause = Duration.milliseconds(2_500)
 
     public let name: String
-    /// Between any two stores, in each direction.
+    /// The one-way delay between any two stores.
     private let delayMilliseconds: Int
     public let isInMesh = true
     public var summary: String {
@@ -32,10 +33,10 @@ public struct TitleWorkload: Workload {
     public func step(_ worker: inout Worker) async {
         guard let mesh = worker.bed.mesh else { return }
         let usable = worker.dice.chance(1, of: 2) ? MeshJudge.mnemeStores : StoreMesh.names
-        var story = TitleStory(
+        var scenario = TitleStory(
             namespace: "t\(worker.bed.uniqueNumber())", stores: usable.shuffled(using: &worker.dice),
             length: Self.storyLength)
-        while !worker.bed.isCalm, var write = story.next(using: &worker.dice) {
+        while !worker.bed.isCalm, var write = scenario.next(using: &worker.dice) {
             let place = StoreMesh.names.firstIndex(of: write.store) ?? 0
             let connection =
                 place == 0
@@ -45,8 +46,8 @@ public struct TitleWorkload: Workload {
                 await write.perform { await Self.send($0, $1, $2, on: connection) }
                 return Self.answer(to: write)
             }
-            story.record(write)
-            // Half of the requests follow at once, while the previous one is still on its way to the peers.
+            scenario.record(write)
+            // Half of the requests follow immediately, while the previous one is still being replicated to the peers.
             if worker.dice.chance(1, of: 2) { await pause(worker.dice.wait(meanMilliseconds: 200)) }
         }
     }
@@ -73,14 +74,14 @@ public struct TitleWorkload: Workload {
         }
     }
 
-    /// Lists all stores until nothing is wrong twice in a row, since a late row can undo what was right.
+    /// Lists all stores until the check passes twice in a row, because a late row can undo a state that was correct.
     public func finish(_ worker: inout Worker) async {
-        // Every node has to serve reads. That all of them have the same rows is checked by their digests.
+        // Every node must serve reads. The digest comparison checks that all nodes have the same rows.
         let count = ClientRequest(method: "GET", target: "/api/v1/stats")
         _ = await worker.perform("read", shown: { $0["total"] ?? .null }) { await MnemeDatabase.read(count, on: $0) }
         guard worker.number == 0, let mesh = worker.bed.mesh else { return }
         let bed = worker.bed
-        // The final judgement reports a history that cannot be paired.
+        // The final check reports a history that cannot be paired.
         let writes = TitleJudge.writes(in: (try? Call.pair(bed.recorder.events)) ?? [])
         let deadline = ContinuousClock.now + Self.settleLimit
         var stores: [String: [TitleRow]] = [:]

@@ -1,18 +1,20 @@
 import Client
 import JSON
 
-/// Writes of the harness's own, where a fault needs a log that grows faster than clients make it.
+/// Generates extra writes for faults that need the log to grow faster than the workload makes it grow.
 ///
-/// They put incompressible content into a few registers that no client uses, and stop when nobody waits for them.
+/// The writes put incompressible values into a few registers that no client uses, and stop when the caller stops
+/// waiting.
 enum Ballast {
-    /// A register takes 64 KiB.
+    /// The largest value size, chosen to stay below the register limit of 64 KiB.
     static let bytesMax = 60_000
     private static let writers = 6
 
+    /// Writes until `isEnough` returns true or the limit expires.
     /// - Parameters:
-    ///   - bytes: of each write.
-    ///   - isEnough: looked at about fifty times a second.
-    /// - Returns: whether it was enough in time.
+    ///   - bytes: The size of each write.
+    ///   - isEnough: Polled about fifty times per second.
+    /// - Returns: Whether `isEnough` returned true in time.
     static func write(
         _ mneme: MnemeDatabase, bytes: Int, within limit: Duration, until isEnough: @escaping @Sendable () async -> Bool
     ) async -> Bool {
@@ -34,20 +36,20 @@ enum Ballast {
                 continue
             }
             let connection = NodeConnection(mneme.endpoint(of: leader))
-            var isTaken = true
-            while isTaken, !Task.isCancelled {
+            var isAccepted = true
+            while isAccepted, !Task.isCancelled {
                 let request = ClientRequest.with(
                     "PUT", "/cluster/v1/registers/\(key)", .string(text(bytes, &dice)))
-                // Whatever becomes of it: only the next one matters.
+                // The outcome does not matter. After an error, the outer loop looks for the leader again.
                 let answer = try? await connection.send(request, within: .seconds(2))
-                isTaken = answer?.status == 200
+                isAccepted = answer?.status == 200
             }
             await pause(.milliseconds(20))
         }
     }
 
     private static func text(_ bytes: Int, _ dice: inout Dice) -> String {
-        // From 0 to O: nothing that JSON would have to escape.
+        // Only the characters "0" to "O" are used, which need no escaping in JSON.
         var letters: [UInt8] = []
         letters.reserveCapacity(bytes + 8)
         while letters.count < bytes {

@@ -1,31 +1,33 @@
 import JSON
 import ShimState
 
-/// Wall clocks that jump, drift and go back, once or many times a second; some by hours to years.
+/// Makes wall clocks jump, drift or strobe back and forth, by milliseconds up to years.
 ///
-/// Only the time of day is changed: leases and elections use a clock that cannot be set on a real machine either. The
-/// evidence is that the node read the wrong time.
+/// Only the wall clock changes. Leader leases and elections use the monotonic clock, which cannot be set on a real
+/// machine either. The evidence is the number of times that the nodes read the wrong time.
 public struct ClockNemesis: Nemesis {
     public let name: String
     public let summary: String
     public let holdMilliseconds = 500...5_000
-    /// Between two jumps of a clock that goes back and forth.
+    /// The interval between two jumps of a strobing clock.
     private static let strobeInterval = Duration.milliseconds(20)
-    /// Until a node has compared its clock with the others' it goes by its own, and nobody promises that it lies well then.
+    /// How long to wait for the nodes to compare clocks before a large jump. Until then a node trusts its own clock,
+    /// and is not guaranteed to tolerate a wrong one.
     private static let comparisonLimit = Duration.seconds(15)
     private let isOfLeader: Bool
 
     public init() {
         name = "clock"
         summary =
-            "the time of day jumps by milliseconds to years, or back and forth, or runs up to two and a half times too fast"
+            "the wall clock jumps by milliseconds to years, strobes back and forth, or runs up to 2.5 times too fast"
         isOfLeader = false
     }
 
-    /// - Parameter isOfLeader: always its clock alone, and far ahead.
+    /// Creates the `clock-ahead` nemesis.
+    /// - Parameter targetsLeader: Whether to change only the leader's clock, and always to set it far ahead.
     init(isOfLeader: Bool) {
         name = "clock-ahead"
-        summary = "the leader's time of day jumps ahead by days to years"
+        summary = "the leader's wall clock jumps ahead by days to years"
         self.isOfLeader = isOfLeader
     }
 
@@ -52,7 +54,7 @@ public struct ClockNemesis: Nemesis {
         ]
         return Strike(nodes: places, detail: detail) { () async throws(HarnessError) in
             strobing?.cancel()
-            // Two must never set one clock at the same time.
+            // Wait for the strobe task to end, so that two tasks never set a clock concurrently.
             let further = await strobing?.value
             var seen: UInt64 = 0
             for (place, count) in zip(places, before) {
@@ -64,11 +66,12 @@ public struct ClockNemesis: Nemesis {
         }
     }
 
-    /// A jump from 11 ms to three minutes, evenly by magnitude, in both directions; perhaps with a wrong rate.
+    /// Returns a jump of 11 ms to three minutes in either direction, uniform on a log scale, sometimes with a wrong
+    /// rate.
     private static func setting(isStrobe: Bool, _ dice: inout Dice) -> clock_shim_setting {
         var setting = clock_shim_setting()
-        // A wait by the time of day does not notice a jump, and may last longer by as much. Where there are many, some
-        // come at such a moment, so they are small.
+        // A wait on the wall clock does not notice a jump and can last longer by the size of the jump. Strobing makes
+        // so many jumps that some hit such a wait, so its jumps are small.
         let magnitude = Int64(11_000_000) << Int64.random(in: 0...(isStrobe ? 6 : 14), using: &dice)
         setting.wall_offset = dice.chance(1, of: 2) ? magnitude : -magnitude
         if !isStrobe, dice.chance(1, of: 3) {
@@ -77,8 +80,9 @@ public struct ClockNemesis: Nemesis {
         return setting
     }
 
-    /// An hour to five years, mostly ahead.
-    /// - Parameter number: of the wrong clock, for no two of them may agree: who could know then?
+    /// Returns a jump of one hour to five years, usually forward.
+    /// - Parameter number: The position of this clock among the wrong ones. Each gets a different offset, because the
+    ///   nodes could not detect wrong clocks that agree with each other.
     private func far(_ number: Int, _ dice: inout Dice) -> clock_shim_setting {
         let hour: Int64 = 3_600_000_000_000
         let units = [48 * hour, 720 * hour, 8_760 * hour] + (isOfLeader ? [] : [hour])
@@ -88,7 +92,7 @@ public struct ClockNemesis: Nemesis {
         return setting
     }
 
-    // MARK: back and forth
+    // MARK: Strobing
 
     private static func strobing(
         _ places: [Int], _ offsets: [Int64], _ shims: Shims
@@ -102,11 +106,11 @@ public struct ClockNemesis: Nemesis {
         }
     }
 
-    /// Moves clocks to the other side of the truth and back, until the task is cancelled.
+    /// Alternates the sign of each clock's offset until the task is cancelled.
     /// - Parameters:
-    ///   - offsets: where each of them stands.
-    ///   - set: gives the clock of this number this offset.
-    /// - Returns: how often they jumped.
+    ///   - offsets: The current offset of each clock.
+    ///   - set: Applies an offset to the clock with the given index.
+    /// - Returns: The number of jumps.
     static func strobe(
         _ offsets: [Int64], set: @Sendable (_ clock: Int, _ offset: Int64) throws(HarnessError) -> Void
     ) async -> Result<Int, HarnessError> {

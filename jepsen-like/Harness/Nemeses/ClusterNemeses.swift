@@ -1,13 +1,14 @@
-// What operators do while the cluster runs: leadership handed over, members replaced.
+// Nemeses for operator actions on a running cluster: leadership transfer and member replacement.
 //
-// Both go through the public API. A node that the cluster removed must not stay under its old number.
+// Both use the public API. A node that was removed from the cluster must not keep running under its old id.
 
 import Client
 import JSON
 
+/// Makes the leader transfer leadership to another node.
 public struct TransferNemesis: Nemesis {
     public let name = "transfer"
-    public let summary = "leadership is handed to another node"
+    public let summary = "leadership is transferred to another node"
     public let holdMilliseconds = 0...300
     public init() {}
 
@@ -20,15 +21,17 @@ public struct TransferNemesis: Nemesis {
     }
 }
 
+/// Removes a member, deletes its data directory and makes it rejoin under a new id.
 public struct ReplaceNemesis: Nemesis {
     public let name = "members"
-    public let summary = "a node is removed from the cluster, loses its disk, and comes back as a new member"
+    public let summary = "a node is removed from the cluster, loses its data and rejoins as a new member"
     public let holdMilliseconds = 200...2_000
     private static let limit = Duration.seconds(30)
-    /// A removed node is told by the leader, or by whomever it asks for a vote, and begins to end. After ten seconds the
-    /// others hang up on it, and that would end also one that does not listen.
+    /// How long a removed node may take to learn of its removal, from the leader or from a node that it asks for a
+    /// vote. It is below ten seconds, when the others disconnect the node, because that would also stop a node that
+    /// ignores the notice.
     private static let hearingLimit = Duration.seconds(8)
-    /// What a node says that has heard of it.
+    /// The log messages of a node that has learned of its removal.
     private static let lastWords = ["was removed from the cluster", "does not take this node"]
     public init() {}
 
@@ -45,12 +48,12 @@ public struct ReplaceNemesis: Nemesis {
             let helper = Targets.running(bed).filter({ $0 != place }).randomElement(using: &dice)
         else { return nil }
         let heard = NodeLogs.count(Self.lastWords, in: mneme.nodes[place].logPath)
-        // One that is away meanwhile does not know, and has to learn it from those who do.
+        // Sometimes the node is partitioned during its removal, and must learn of it from the others afterwards.
         let leader = await mneme.leader()
         let isAway = mneme.proxy != nil && leader != place && dice.chance(1, of: 3)
         let links = Link.around([place], of: mneme.nodes.count)
         if isAway { await mneme.proxy?.set(links, LinkRule(cut: .drop)) }
-        // It ends by itself when it hears that it was removed.
+        // The node exits by itself when it learns of its removal.
         mneme.nodes[place].expectItsEnd()
         let request = ClientRequest.with("DELETE", "/cluster/v1/members/\(id)", ["wait_ms": 15_000])
         _ = await mneme.json(request, helper, within: .seconds(20))
@@ -61,26 +64,26 @@ public struct ReplaceNemesis: Nemesis {
         }
     }
 
-    /// Whether the removal went through or not: in the end the place is taken by a voter.
+    /// Makes sure that the node ends up as a voter again, whether or not the removal succeeded.
     private static func comeBack(
         _ place: Int, _ id: UInt64, _ heard: Int, _ mneme: MnemeDatabase
     ) async throws(HarnessError) -> JSONValue? {
         let deadline = ContinuousClock.now + limit
         while await !mneme.hasRemoved(id) {
             guard ContinuousClock.now < deadline, await pause(.milliseconds(100)) else {
-                // It was refused, for instance because too few others answered.
+                // The removal was refused, for example because there was no quorum.
                 mneme.nodes[place].expectItToRun()
                 try await mneme.start(place)
                 return nil
             }
         }
-        let deafness = await deafness(place, id, heard, mneme)
+        let violation = await deafness(place, id, heard, mneme)
         _ = try await mneme.nodes[place].stop()
         try RunDirectory.remove(mneme.dataDirectory(of: place))
         try await mneme.join(place)
         while true {
             if let new = await mneme.nodeID(of: place), await mneme.members()?[new] == "voter" {
-                if let deafness { throw deafness }
+                if let violation { throw violation }
                 return ["removed": .integer(Int64(id)), "joined": .integer(Int64(new))]
             }
             guard ContinuousClock.now < deadline + limit, await pause(.milliseconds(100)) else {
@@ -88,17 +91,18 @@ public struct ReplaceNemesis: Nemesis {
                     "\(mneme.name(of: place)) was replaced and did not become a voter within \(limit * 2)",
                     isFinding: true)
             }
-            // A cluster without a leader takes nobody in; then the node ends, and asks again.
+            // A cluster without a leader cannot add a member. The node then exits, so it is started again.
             if !mneme.nodes[place].isRunning { try await mneme.join(place) }
         }
     }
 }
 
 extension ReplaceNemesis {
-    /// The leader knows that the node was removed, and every link is whole: the node has to find out. (How long it then
-    /// takes to end depends on its clients.)
-    /// - Parameter heard: how often it had said so before.
-    /// - Returns: what is to be said of a node that does not; it is replaced first, so that the cluster is whole again.
+    /// Checks that a removed node learns of its removal once the leader has recorded it and all links are healed. The
+    /// time that the node then takes to exit depends on its clients and is not checked.
+    /// - Parameter heard: The number of removal messages that were already in the node's log.
+    /// - Returns: The violation, if any. The caller throws it after replacing the node, so that the cluster is complete
+    ///   again.
     private static func deafness(
         _ place: Int, _ id: UInt64, _ heard: Int, _ mneme: MnemeDatabase
     ) async -> HarnessError? {
@@ -107,7 +111,7 @@ extension ReplaceNemesis {
         while node.isRunning, NodeLogs.count(lastWords, in: node.logPath) == heard {
             guard await pause(.milliseconds(100)) else { return nil }
             guard ContinuousClock.now >= deadline else { continue }
-            // A leader may have gone before its decision was final; then the node is right to run.
+            // The leader may have failed before the removal was committed. The node is then right to keep running.
             guard await mneme.hasRemoved(id) else { return nil }
             return HarnessError(
                 "\(node.name) was removed from the cluster and ran on for \(hearingLimit) as if it were not, though it "
@@ -123,13 +127,13 @@ extension MnemeDatabase {
             .flatMap { UInt64(exactly: $0) }
     }
 
-    /// False as well while nobody leads who could say.
+    /// Returns whether the leader's member list lacks this id. Returns false if there is no leader.
     func hasRemoved(_ id: UInt64) async -> Bool {
         guard let members = await members() else { return false }
         return members[id] == nil
     }
 
-    /// Roles by id, as the leader has them; nil while nobody leads.
+    /// Returns the leader's view of the members' roles, keyed by id, or nil if there is no leader.
     func members() async -> [UInt64: String]? {
         guard let leader = await leader(),
             let rows = await json(ClientRequest(method: "GET", target: "/cluster/v1/members"), leader)?["members"]?

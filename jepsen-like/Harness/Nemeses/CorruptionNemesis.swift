@@ -1,13 +1,13 @@
 import Foundation
 import JSON
 
-/// Disks that change what they keep: turned bits, cut files, on a minority of nodes.
+/// Corrupts a file on one node by flipping bits or truncating it.
 ///
-/// A node with damage must either be right or refuse to start; then it is rebuilt from the others, as an operator
-/// would do it. A second node is damaged only after the first has recovered.
+/// The node must either behave correctly or refuse to start, in which case it is rebuilt from its peers as an operator
+/// would do. Another node is corrupted only after the first has recovered.
 public struct CorruptionNemesis: Nemesis {
     public let name = "corruption"
-    public let summary = "bits are turned, or a file is cut short, on the disk of one node"
+    public let summary = "bits are flipped, or a file is truncated, on one node's disk"
     public let holdMilliseconds = 0...300
     public init() {}
 
@@ -20,7 +20,7 @@ public struct CorruptionNemesis: Nemesis {
 
     public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
         guard let mneme = bed.mneme, let place = await Targets.one(bed, &dice) else { return nil }
-        // Only where everybody else is well: the damaged copy may be the only one that is lost.
+        // All nodes must be running, so that the corrupted copy is the only one that is lost.
         guard Targets.running(bed).count == mneme.founderCount else { return nil }
         try await mneme.nodes[place].kill()
         guard let damage = try Self.damage(mneme.dataDirectory(of: place), &dice) else {
@@ -35,9 +35,10 @@ public struct CorruptionNemesis: Nemesis {
         }
     }
 
-    /// - Returns: what was done to which file; nil when none has a byte that could be damaged.
+    /// Corrupts one random file in the directory.
+    /// - Returns: A description of the file and the damage, or nil if there is no non-empty file.
     static func damage(_ directory: String, _ dice: inout Dice) throws(HarnessError) -> JSONValue? {
-        // Spares hold nothing, and locks are no data.
+        // Skip spare files and lock files, which hold no data.
         let files = RunDirectory.files(below: directory).filter {
             !$0.hasSuffix(".tmp") && !$0.hasSuffix("lock") && hasBytes($0)
         }
@@ -55,10 +56,10 @@ public struct CorruptionNemesis: Nemesis {
         } else {
             let used = bytes.lastIndex { $0 != 0 } ?? 0
             let drawn = (0..<Int.random(in: 1...3, using: &dice)).map { _ in Int.random(in: 0...used, using: &dice) }
-            // Each place once: a second turn could undo the first.
-            let places = Set(drawn).sorted()
-            for place in places { bytes[place] ^= 1 << UInt8.random(in: 0..<8, using: &dice) }
-            what = "bits turned at \(places.map(String.init).joined(separator: ", "))"
+            // Use each offset only once, because a second flip could undo the first.
+            let offsets = Set(drawn).sorted()
+            for offset in offsets { bytes[offset] ^= 1 << UInt8.random(in: 0..<8, using: &dice) }
+            what = "bits turned at \(offsets.map(String.init).joined(separator: ", "))"
         }
         try Self.overwrite(path, bytes)
         return ["file": .string(name), "damage": .string(what)]
@@ -69,10 +70,10 @@ public struct CorruptionNemesis: Nemesis {
         return stat(path, &status) == 0 && status.st_size > 0
     }
 
-    /// A disk that changes what it keeps tells nobody, so the time of the last change stays as well.
+    /// Overwrites the file and restores its timestamps, because real disk corruption does not change them.
     private static func overwrite(_ path: String, _ bytes: Data) throws(HarnessError) {
         var status = stat()
-        guard stat(path, &status) == 0 else { throw HarnessError("cannot look at \(path)") }
+        guard stat(path, &status) == 0 else { throw HarnessError("cannot stat \(path)") }
         do { try bytes.write(to: URL(fileURLWithPath: path)) } catch {
             throw HarnessError("cannot write \(path): \(error)")
         }

@@ -3,14 +3,14 @@ import Foundation
 import JSON
 import ShimState
 
-/// Another program takes all or nearly all that is free on the disks of some nodes, and gives it back later.
+/// Simulates another program that temporarily uses all or nearly all free disk space on some nodes.
 ///
-/// Unlike with `disk-full`, no node may end, and none is restarted afterwards: each has to say that it lacks room, and
-/// take writes again by itself. The evidence is that they said so.
+/// Unlike with `disk-full`, no node may exit and none is restarted. Each must report that it is low on space and later
+/// accept writes again by itself. The evidence is the number of nodes that reported low space.
 public struct CrowdedDiskNemesis: Nemesis {
     static let kind = "crowded-disk"
     public let name = Self.kind
-    public let summary = "another program fills the disks of one node, some, or all, for a while"
+    public let summary = "another program temporarily fills the disks of one, some or all nodes"
     public let holdMilliseconds = 1_500...4_000
     private static let limit = Duration.seconds(30)
     public init() {}
@@ -18,7 +18,8 @@ public struct CrowdedDiskNemesis: Nemesis {
 
     public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
         guard let mneme = bed.mneme, let shims = mneme.options.shims else { return nil }
-        // A node that is just starting has given up its spare files, and may refuse to start without any room.
+        // Target only nodes that are serving. A starting node has released its spare files and may refuse to start on a
+        // full disk.
         var serving: [Int] = []
         for place in await Targets.some(bed, &dice) where await mneme.isLow(place) == false { serving.append(place) }
         let places = serving
@@ -51,7 +52,7 @@ public struct CrowdedDiskNemesis: Nemesis {
 }
 
 extension MnemeDatabase {
-    /// Whether the node says that it lacks room for new writes; nil when it does not answer.
+    /// Returns whether the node reports too little disk space for new writes, or nil if it does not respond.
     fileprivate func isLow(_ place: Int) async -> Bool? {
         let status = await json(ClientRequest(method: "GET", target: "/cluster/v1/status"), place)
         return status.map { $0["storage"]?["low"]?.boolValue ?? false }
@@ -68,10 +69,10 @@ extension MnemeDatabase {
 }
 
 extension Shims {
-    /// - Parameter bytes: what the node's files may take together; 0 lifts this limit.
+    /// - Parameter bytes: The maximum total size of the node's files. 0 removes this limit.
     func setCapacity(_ place: Int, _ limit: disk_shim_limit, bytes: UInt64) throws(HarnessError) {
         try RunDirectory.make(diskState(of: place))
         let code = disk_shim_capacity_write(diskState(of: place), limit, bytes)
-        guard code == 0 else { throw HarnessError("the disk of node \(place + 1) takes no size: error \(code)") }
+        guard code == 0 else { throw HarnessError("cannot set the disk capacity of node \(place + 1): error \(code)") }
     }
 }

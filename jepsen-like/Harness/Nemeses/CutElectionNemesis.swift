@@ -1,22 +1,22 @@
 import JSON
 import ShimState
 
-/// Power is cut for everybody in the middle of an election in which no disk keeps anything.
+/// Cuts the power of all nodes in the middle of an election during which no disk sync completes.
 ///
-/// A vote counts only when it is durable: a node that forgets one gives a second in the same term, and then there may
-/// be two leaders of one term.
-///  1. Nobody hears anybody, and the leader is started anew. All logs end alike, nobody leads, and nothing is being
-///     written: a node whose disk hangs in the middle of a write would not stand.
-///  2. Every sync hangs. Then the links are whole again, and somebody stands.
-///  3. A right node gives no vote before it is durable, so nobody is elected. Power goes before a single sync has
-///     ended.
-///  4. Everybody starts again and votes, some for another than before. The proxy reads along and sees who leads in
-///     which term.
+/// A vote must be durable before it is granted. A node that forgets its vote can vote twice in one term, which can
+/// elect two leaders for that term.
+///  1. All links are cut and the leader is restarted. There is now no leader and no write in progress, and all logs end
+///  at the same entry. This matters because a node whose disk stalls during a write would not campaign.
+///  2. Every sync is made to stall. The links are healed, and a node campaigns.
+///  3. A correct node grants no vote before it is durable, so no leader is elected. Power is cut before any sync
+///  completes.
+///  4. All nodes restart and vote again, some for a different candidate. The proxy observes which node leads in each
+///  term.
 ///
-/// No disk may be left hanging afterwards.
+/// No disk may be left stalled afterwards.
 public struct CutElectionNemesis: Nemesis {
     public let name = "cut-election"
-    public let summary = "an election while no disk keeps anything, and a power cut for all nodes in the middle of it"
+    public let summary = "all nodes lose power during an election in which no disk sync completes"
     public let holdMilliseconds = 0...200
     private static let stallMilliseconds: UInt64 = 5_000
     private static let startLimit = Duration.seconds(5)
@@ -48,13 +48,15 @@ public struct CutElectionNemesis: Nemesis {
         }
     }
 
-    /// - Returns: nil when the node that led did not come back in time; everything is well then.
+    /// Performs steps 1 to 3.
+    /// - Returns: Nil if the old leader did not restart in time. The links are then already healed.
     private static func elect(
         _ mneme: MnemeDatabase, _ proxy: FaultProxy, _ shims: Shims, _ leader: Int, _ dice: inout Dice
     ) async throws(HarnessError) -> (loss: UnsyncedLoss, stalls: UInt64)? {
         let everybody = Array(mneme.nodes.indices)
         let links = Link.all(of: everybody.count)
-        // The one that starts is dialled meanwhile. Those connections wait, so that they are there when the links are whole.
+        // Peers connect to the restarting node in the meantime. Hold those connections, so that they are ready when the
+        // links heal.
         let own = Link.around([leader], of: everybody.count)
         await proxy.set(links.subtracting(own), LinkRule(cut: .drop))
         await proxy.set(own, LinkRule(cut: .hold))
@@ -75,7 +77,7 @@ public struct CutElectionNemesis: Nemesis {
             try shims.setDisk(place, hanging)
         }
         await proxy.set(links, .open)
-        // Who finds no leader asks again after one to two election timeouts.
+        // A node without a leader campaigns again after one to two election timeouts.
         await pause(.milliseconds(Int.random(in: 1_200...1_600, using: &dice)))
         var stalls: UInt64 = 0
         for place in everybody { stalls += try shims.diskCounters(place).stalls }

@@ -1,15 +1,15 @@
 import JSON
 import ShimState
 
-/// Disks that are full, fail to sync, or hang.
+/// Shared code of the nemeses that make disks fill up, fail to sync or stall.
 ///
-/// A node may end itself when its disk fails: that is what it promises. It is started again when the disk is well. The
-/// disk shim injects the faults, and its counters are the evidence. A majority of disks must stay healthy, since data
-/// that nobody stored cannot be recovered.
+/// A node is allowed to exit when its disk fails, and is restarted once the disk is healed. The disk shim injects the
+/// faults, and its counters are the evidence. A majority of disks must stay healthy, because data that no node stored
+/// cannot be recovered.
 extension Nemesis {
     /// - Parameters:
-    ///   - places: the nodes whose disks get these faults.
-    ///   - count: which counter proves that it happened.
+    ///   - nodeIndices: The nodes whose disks get the faults.
+    ///   - count: Selects the shim counter that proves that the fault occurred.
     fileprivate func hurt(
         _ places: [Int], _ faults: disk_shim_faults, _ bed: TestBed, _ what: String,
         count: @escaping @Sendable (disk_shim_counters) -> UInt64
@@ -29,7 +29,7 @@ extension Nemesis {
                 try shims.setDisk(place, disk_shim_faults())
             }
             for place in places {
-                // One that lived on has to come through a restart as well: what it could not write is not there.
+                // A node that kept running must also survive a restart, which exposes any data that it failed to write.
                 try await bed.database.nodes[place].kill()
                 try await bed.database.start(place)
             }
@@ -37,7 +37,7 @@ extension Nemesis {
         }
     }
 
-    /// A minority, the leader more often than others.
+    /// Picks a minority of the nodes, with a bias towards the leader.
     fileprivate func minority(_ bed: TestBed, _ dice: inout Dice) async -> [Int] {
         guard let first = await Targets.one(bed, &dice) else { return [] }
         let most = (bed.database.founderCount - 1) / 2
@@ -46,9 +46,10 @@ extension Nemesis {
     }
 }
 
+/// Makes writes fail with a full disk on a minority of the nodes.
 public struct DiskFullNemesis: Nemesis {
     public let name = "disk-full"
-    public let summary = "the disk of a node takes no more"
+    public let summary = "a node's disk is full"
     public let holdMilliseconds = 2_000...6_000
     public init() {}
     public func problem(in bed: TestBed) async -> String? { needsShims(bed) }
@@ -57,15 +58,16 @@ public struct DiskFullNemesis: Nemesis {
         var faults = disk_shim_faults()
         faults.space_is_limited = 1
         faults.space_is_copied = dice.chance(1, of: 2) ? 1 : 0
-        // At any byte, also in the middle of a record.
+        // The disk can fill up at any byte, including in the middle of a record.
         faults.space_bytes = UInt64.random(in: 0...50_000, using: &dice)
         return try await hurt(await minority(bed, &dice), faults, bed, "writes_refused") { $0.space_errors_injected }
     }
 }
 
+/// Makes the next one to three syncs fail on a minority of the nodes.
 public struct SyncErrorNemesis: Nemesis {
     public let name = "sync-error"
-    public let summary = "a sync fails, and what it should have saved is lost"
+    public let summary = "a disk sync fails, and the unsynced data is lost"
     public let holdMilliseconds = 500...2_000
     public init() {}
     public func problem(in bed: TestBed) async -> String? { needsShims(bed) }
@@ -78,9 +80,10 @@ public struct SyncErrorNemesis: Nemesis {
     }
 }
 
+/// Delays every disk sync by 30 ms to about two seconds on a minority of the nodes.
 public struct DiskStallNemesis: Nemesis {
     public let name = "disk-stall"
-    public let summary = "every sync of a node takes up to some seconds"
+    public let summary = "every disk sync on a node stalls for up to a few seconds"
     public let holdMilliseconds = 1_000...6_000
     public init() {}
     public func problem(in bed: TestBed) async -> String? { needsShims(bed) }

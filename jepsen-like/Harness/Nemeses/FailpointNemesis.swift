@@ -1,14 +1,14 @@
 import JSON
 
-/// A node dies at a named point of its own code, which no signal from outside would hit.
+/// Makes a node kill itself at a failpoint, a named point in its code that an external signal would be unlikely to hit.
 ///
-/// Only test builds have these points. The evidence is the node's last message. No node may be left running with a
-/// point still armed.
+/// Only test builds have failpoints. The evidence is the node's last log message. No node may be left running with a
+/// failpoint still armed.
 public struct FailpointNemesis: Nemesis {
     public let name: String
     public let summary: String
     public let holdMilliseconds = 0...300
-    /// Those that come only with a snapshot.
+    /// The failpoints that are reached only while a snapshot is received or installed.
     static let snapshotPoints = [
         "snapshot.received", "install.begin", "install.generation-made", "install.file-moved", "install.file-synced",
         "install.opened", "install.switched",
@@ -20,12 +20,12 @@ public struct FailpointNemesis: Nemesis {
     private static let outrunLimit = Duration.seconds(12)
     private let points: [String]
 
-    /// - Parameter isOnlyInstalls: leaves out the points that ordinary writes lead to.
+    /// - Parameter isOnlyInstalls: Whether to leave out the failpoints that ordinary writes reach.
     public init(isOnlyInstalls: Bool = false) {
         name = isOnlyInstalls ? "failpoint-install" : "failpoint"
         summary =
-            "a node of a test build dies at a named point of its code"
-            + (isOnlyInstalls ? ", half-way through an install" : "")
+            "a test build is killed at a failpoint"
+            + (isOnlyInstalls ? ", in the middle of a snapshot installation" : "")
         points = Self.snapshotPoints + (isOnlyInstalls ? [] : Self.writingPoints)
     }
 
@@ -49,13 +49,13 @@ public struct FailpointNemesis: Nemesis {
         }
         let before = Self.deaths(node, at: point)
         try await mneme.start(place, dyingAt: point)
-        // Log files go and come only after megabytes.
+        // Log segments are created and removed only after megabytes of writes.
         let bytes = point.hasPrefix("log.") ? Ballast.bytesMax : 3_000
         let isDead = await Ballast.write(mneme, bytes: bytes, within: Self.limit) { !node.isRunning }
         let isReached = Self.deaths(node, at: point) > before
         let detail: JSONValue = ["point": .string(point)]
         return Strike(nodes: [place], detail: detail) { () async throws(HarnessError) in
-            // One that never came there would die some other time.
+            // Restart the node even if it never reached the failpoint, or it would die at some later time.
             try await node.kill()
             try await mneme.start(place)
             guard isReached || !isDead else {
@@ -67,7 +67,7 @@ public struct FailpointNemesis: Nemesis {
         }
     }
 
-    /// The others may still have to elect a leader: this node may have been it.
+    /// Makes the stopped node need a snapshot. It may have been the leader, so this first waits for an election.
     private static func outrun(_ place: Int, _ mneme: MnemeDatabase) async -> Bool {
         let deadline = ContinuousClock.now + .seconds(5)
         while await mneme.leader() == nil {
@@ -76,7 +76,7 @@ public struct FailpointNemesis: Nemesis {
         return await mneme.outrun(place, within: outrunLimit) != nil
     }
 
-    /// How often the node has said that it dies there.
+    /// Counts the log messages in which the node reported reaching this failpoint.
     private static func deaths(_ node: NodeProcess, at point: String) -> Int {
         NodeLogs.count(["failpoint \(point) reached"], in: node.logPath)
     }

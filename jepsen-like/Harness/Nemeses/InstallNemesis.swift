@@ -1,35 +1,37 @@
 import Client
 import JSON
 
-/// A follower that was away for too long gets a whole snapshot, and its power goes in that very moment.
+/// Isolates a follower until it needs a snapshot, then kills it or cuts its power as it installs the snapshot.
 ///
-/// The evidence is that its applied index jumped over entries that no log held any more.
+/// The evidence is that its applied index jumped over entries that were no longer in the leader's log.
 public struct InstallNemesis: Nemesis {
     enum Fate: String {
         case power
         case kill
-        /// What was installed has to be right as well.
+        /// The node keeps running, to check that the installed state is correct too.
         case nothing
     }
     public let name: String
     public let summary: String
     public let holdMilliseconds = 100...800
-    /// A leader keeps its log for a minute after it sent anybody a snapshot, as after a partition just before.
+    /// Over a minute, because a leader keeps its log for a minute after sending a snapshot, for example after a recent
+    /// partition.
     private static let outrunLimit = Duration.seconds(75)
     private static let installLimit = Duration.seconds(30)
-    /// nil: another one each time.
+    /// Nil picks a random interruption each time.
     private let fate: Fate?
 
     public init() {
         name = "install-cut"
-        summary = "a follower is away until it needs a snapshot, and ends as it installs it"
+        summary = "a follower is isolated until it needs a snapshot, and is killed while installing it"
         fate = nil
     }
 
-    /// What comes with a snapshot has to serve as well as what was there.
+    /// Creates the `install` nemesis, which checks that state from a snapshot works as well as state built from the
+    /// log.
     init(then fate: Fate) {
         name = "install"
-        summary = "a follower is away until it needs a snapshot"
+        summary = "a follower is isolated until it needs a snapshot"
         self.fate = fate
     }
 
@@ -61,7 +63,9 @@ public struct InstallNemesis: Nemesis {
         }
     }
 
-    /// - Returns: what the node has applied once it is beyond `first`, which it cannot have reached entry by entry.
+    /// Waits until the node has applied everything before the log index `first`, which is possible only through a
+    /// snapshot.
+    /// - Returns: The node's applied index, or nil on timeout.
     private static func installed(_ mneme: MnemeDatabase, _ place: Int, beyond first: UInt64) async -> UInt64? {
         let deadline = ContinuousClock.now + installLimit
         while ContinuousClock.now < deadline {
@@ -71,7 +75,7 @@ public struct InstallNemesis: Nemesis {
         return nil
     }
 
-    /// - Returns: whether something was lost that had not been synced.
+    /// - Returns: Whether unsynced data was lost.
     private static func end(
         _ place: Int, _ fate: Fate, _ mneme: MnemeDatabase, _ dice: inout Dice
     ) async throws(HarnessError) -> Bool {
@@ -89,7 +93,7 @@ public struct InstallNemesis: Nemesis {
 }
 
 extension MnemeDatabase {
-    /// What the log of a node reaches from and to; nil when it does not answer.
+    /// Returns the first and last index of the node's log, or nil if the node does not respond.
     func logExtent(of place: Int) async -> (first: UInt64, last: UInt64)? {
         guard let body = await json(ClientRequest(method: "GET", target: "/cluster/v1/status"), place),
             let first = body["first_index"]?.integerValue, let last = body["last_index"]?.integerValue
@@ -97,11 +101,12 @@ extension MnemeDatabase {
         return (UInt64(first), UInt64(last))
     }
 
-    /// Writes until the leader's log no longer holds what a node lacks that nobody can reach.
-    /// - Returns: where that log begins then; nil when it was not cut in time.
+    /// Writes until the leader has truncated log entries that the given unreachable node still needs.
+    /// - Returns: The new first index of the leader's log, or nil if the log was not truncated in time.
     func outrun(_ place: Int, within limit: Duration) async -> UInt64? {
         guard let leader = await leader(), leader != place, let begun = await logExtent(of: leader) else { return nil }
-        // Many, because so many entries are kept; of some size, because a checkpoint comes after so many bytes.
+        // The writes must be many, because a fixed number of entries is retained, and fairly large, because checkpoints
+        // are triggered by bytes.
         let isOutrun = await Ballast.write(self, bytes: 3_000, within: limit) { [self] in
             await (logExtent(of: leader)?.first ?? 0) > begun.last + 1
         }

@@ -1,13 +1,13 @@
 import JSON
 
-/// A leader dies while everybody hears everything late, so that its successor does not know yet what was decided last.
+/// Kills the leader while all links are slow, so that its successor does not yet know the latest commit index.
 ///
-///  1. A follower learns that a write is committed a message after the client did; here that takes a quarter of a
-///     second.
-///  2. The leader dies. The next one has the write in its log, and does not know that it counts.
-///  3. Until something of its own term is committed it must not answer a read, and that takes it two messages again.
+///  1. A follower learns that a write is committed one message after the client does. Here that takes a quarter of a
+///  second.
+///  2. The leader is killed. The next leader has the write in its log but does not know that it is committed.
+///  3. The new leader must not serve reads until it commits an entry of its own term, which takes two more messages.
 ///
-/// The evidence is a new process, and the messages that the proxy delayed.
+/// The evidence is a new process id and the number of messages that the proxy delayed.
 public struct LameHandoverNemesis: Nemesis {
     public let name = "lame-handover"
     public let summary = "every link is slow, and the leader is killed"
@@ -25,7 +25,7 @@ public struct LameHandoverNemesis: Nemesis {
         else { return nil }
         let links = Link.all(of: count)
         let before = await proxy.disturbed(on: links)
-        // In two steps: a whole round of answers must not be missing for an election timeout.
+        // Raise the delay in two steps, so that the leader never goes a whole election timeout without responses.
         await proxy.set(links, .late(Self.halfway))
         await pause(.milliseconds(300))
         await proxy.set(links, .late(Self.late))

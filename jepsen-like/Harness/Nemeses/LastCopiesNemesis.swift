@@ -1,52 +1,55 @@
-// Every majority has to know what was acknowledged, also the one that has only a single node from the time of the
-// acknowledgement, and that one was not well.
+// A nemesis that checks that every majority holds all acknowledged writes, even a majority in which the only node with
+// those writes had a disk fault.
 //
-// Of 2f + 1 nodes:
-//  1. f are cut off and fall behind. The other f + 1, the leader among them, go on and acknowledge: each of them is
-//     needed.
-//  2. One of these, the last witness, has a bad disk for a while. Then its power is cut.
-//  3. At the same moment the rest of those who know is cut off, and the f that fell behind are heard again.
-//  4. The witness comes back. With them it is a majority: it has to know everything, or must not lead.
+// With 2f + 1 nodes:
+//  1. f nodes are cut off and fall behind. The other f + 1, including the leader, keep acknowledging writes, so each of
+//  them is needed for the quorum.
+//  2. One of these, the witness, has a disk fault for a while and then loses power.
+//  3. At the same moment the other up-to-date nodes are cut off, and the f lagging nodes are reconnected.
+//  4. The witness restarts and forms a majority with the lagging nodes. It must have every acknowledged write, or must
+//  not become leader.
 //
-// No disk but that of the witness may be harmed.
+// Only the witness's disk may be faulty.
 
 import Client
 import JSON
 import ShimState
 
-/// Who is who among 2f + 1 nodes.
+/// The roles of the 2f + 1 nodes in a `last-copies` fault.
 struct CopyRoles: Hashable, Sendable {
-    /// f nodes that fall behind.
+    /// The f nodes that fall behind.
     var laggards: [Int]
-    /// The one that knows and stays with them.
+    /// The one up-to-date node that ends up connected to the lagging nodes.
     var witness: Int
-    /// The f others that know.
+    /// The other f up-to-date nodes.
     var others: [Int]
 
-    /// - Returns: nil for an even number: there the witness and the laggards are no majority.
+    /// - Returns: Nil for an even node count, where the witness and the lagging nodes would not form a majority.
     init?(count: Int, leader: Int, _ dice: inout Dice) {
         guard count >= 3, count % 2 == 1 else { return nil }
         let followers = (0..<count).filter { $0 != leader }.shuffled(using: &dice)
         laggards = followers.prefix(count / 2).sorted()
         let holders = [leader] + followers.dropFirst(count / 2)
-        // What a leader believes of its own disk and what a follower says of its own are different mistakes.
+        // Pick the leader half of the time, because leaders and followers track the durability of their logs in
+        // different code.
         let witness = dice.chance(1, of: 2) ? leader : dice.pick(Array(holders.dropFirst()))
         self.witness = witness
         others = holders.filter { $0 != witness }.sorted()
     }
 }
 
+/// Leaves the only reachable copy of the latest writes on a node that has just lost power.
 public struct LastCopiesNemesis: Nemesis {
-    /// What is wrong with the disk of the witness.
+    /// The fault on the witness's disk.
     public enum Ailment: String, Sendable, CaseIterable {
         case well
-        /// Less than half an election timeout: a write may have to wait for two syncs.
+        /// Syncs stall for less than half an election timeout, because a write may have to wait for two syncs.
         case stall
         case syncError = "sync-error"
         case full
-        /// A bit turns after the power cut.
+        /// A bit in the log is flipped after the power loss.
         case damage
-        /// Nothing, but its log has just gone on in a new file.
+        /// The disk is healthy, but the log has just rolled over to a new segment.
         case newFile = "new-file"
     }
     public let name: String
@@ -54,13 +57,13 @@ public struct LastCopiesNemesis: Nemesis {
     public let holdMilliseconds = 2_800...3_200
     private let ailment: Ailment?
 
-    /// - Parameter ailment: always this one; nil leaves it to the dice.
+    /// - Parameter ailment: The disk fault to inject, or nil to pick a random one each time.
     public init(_ ailment: Ailment? = nil) {
         self.ailment = ailment
         name = "last-copies" + (ailment.map { "-\($0.rawValue)" } ?? "")
         summary =
-            "of those who know the last writes, one is left, and it lost its power"
-            + (ailment.map { " (its disk: \($0.rawValue))" } ?? "")
+            "only one node with the latest writes stays reachable, and it loses power"
+            + (ailment.map { " (disk: \($0.rawValue))" } ?? "")
     }
 
     public func problem(in bed: TestBed) async -> String? {
@@ -73,7 +76,8 @@ public struct LastCopiesNemesis: Nemesis {
             Targets.running(bed).count == mneme.nodes.count, let leader = await mneme.leader(),
             let roles = CopyRoles(count: mneme.nodes.count, leader: leader, &dice)
         else { return nil }
-        // `full` is a copy-on-write disk that refuses an append half-way, which has to end the node.
+        // `full` simulates a copy-on-write disk that fails an append partway. That stops the node, which small-disk
+        // runs do not allow.
         let ailment = ailment ?? dice.pick(Ailment.allCases.filter { $0 != .full || !mneme.options.hasSmallDisks })
         let links = Link.all(of: mneme.nodes.count)
         let harm: [(String, JSONValue)]
@@ -86,7 +90,7 @@ public struct LastCopiesNemesis: Nemesis {
             throw error
         }
         let isDamaged = harm.contains { $0.0 == "damage" }
-        // It may be right or refuse to start; without damage it has to start.
+        // A node with a damaged log may either behave correctly or refuse to start. Without damage it must start.
         if isDamaged { mneme.nodes[roles.witness].expectItsEnd() }
         let detail: JSONValue = ["disk": .string(ailment.rawValue), "led": .bool(roles.witness == leader)]
         return Strike(nodes: [roles.witness], detail: detail) { () async throws(HarnessError) in
@@ -101,8 +105,7 @@ public struct LastCopiesNemesis: Nemesis {
         }
     }
 
-    /// Steps 1 to 3.
-    /// - Returns: what shows that it happened.
+    /// Performs steps 1 to 3 and returns the evidence.
     private static func harm(
         _ roles: CopyRoles, _ ailment: Ailment, _ mneme: MnemeDatabase, _ proxy: FaultProxy, _ shims: Shims,
         _ dice: inout Dice
@@ -112,7 +115,7 @@ public struct LastCopiesNemesis: Nemesis {
         await pause(.milliseconds(300))
         let before = try shims.diskCounters(roles.witness)
         if let faults = faults(of: ailment, &dice) {
-            // It may end itself when its disk fails.
+            // The node is allowed to exit when its disk fails.
             mneme.nodes[roles.witness].expectItsEnd()
             try shims.setDisk(roles.witness, faults)
         }
@@ -133,7 +136,7 @@ public struct LastCopiesNemesis: Nemesis {
             after.stalls + after.sync_errors_injected + after.space_errors_injected
             - (before.stalls + before.sync_errors_injected + before.space_errors_injected)
         if injected > 0 { harm.append(("disk_faults", .integer(Int64(injected)))) }
-        // Only now: what the database had not synced is gone, so the log is the only one that knows.
+        // Damage the log only now, when the database has lost its unsynced data and the log holds the only copy.
         if ailment == .damage, let damage = try LogDamage.strike(mneme.dataDirectory(of: roles.witness), &dice) {
             harm.append(("damage", damage))
         }
@@ -150,16 +153,16 @@ public struct LastCopiesNemesis: Nemesis {
             faults.seed = dice.next()
         case .full:
             faults.space_is_limited = 1
-            // The log writes into space that it has already: only there does it learn that the disk is full.
+            // The log writes into preallocated space, so it notices a full disk only if overwrites need new space too.
             faults.space_is_copied = 1
-            // At once, so that it is mostly the log that finds no room, and not the database a moment later; or anywhere,
-            // also in the middle of a record.
+            // Usually fail immediately, so that the log hits the full disk before the database does. Otherwise fail at
+            // any byte, including in the middle of a record.
             faults.space_bytes = dice.chance(2, of: 3) ? 0 : UInt64.random(in: 0...50_000, using: &dice)
         }
         return faults
     }
 
-    /// Until the node writes to another log file, and clients' writes are in it.
+    /// Writes until the node starts a new log segment, then waits briefly so that client writes land in it.
     private static func growLog(of place: Int, _ mneme: MnemeDatabase) async {
         let directory = mneme.dataDirectory(of: place) + "/log"
         let newest = { @Sendable () -> String? in

@@ -1,13 +1,13 @@
-/// A leader that hears its followers late, and then nobody.
+/// Delays the followers' responses to the leader, then isolates the leader.
 ///
-/// Its last answers arrive when the others are already about to elect another. Whoever counts a lease from the answer,
-/// and not from the question, still believes to lead alone when that has happened. The evidence is what the proxy
-/// delayed and held back.
+/// The last responses arrive when the followers are about to elect a new leader. A leader that measured its lease from
+/// the response instead of the request would still consider the lease valid after that election. The evidence is the
+/// number of messages that the proxy delayed or dropped.
 public struct LateCutNemesis: Nemesis {
     public let name = "late-cut"
-    public let summary = "answers reach the leader late, and then it is cut off"
+    public let summary = "responses to the leader are delayed, and then the leader is isolated"
     public let holdMilliseconds = 1_500...4_000
-    /// Less than an election timeout, or the leader would step down by itself.
+    /// Less than an election timeout, so that the leader does not step down.
     private static let lateMilliseconds = 380
     private static let beforeCut = Duration.milliseconds(300)
     public init() {}
@@ -20,7 +20,7 @@ public struct LateCutNemesis: Nemesis {
         guard !links.isEmpty else { return nil }
         await proxy.set(links.filter { $0.to == leader }, .late(Self.lateMilliseconds...Self.lateMilliseconds))
         await pause(Self.beforeCut)
-        // What is on its way by now still arrives.
+        // Messages that are already in flight still arrive.
         return await PartitionNemesis.disturb(
             proxy, links, LinkRule(cut: .drop), [leader], ["late_ms": .integer(Int64(Self.lateMilliseconds))])
     }

@@ -1,12 +1,12 @@
 import Foundation
 import JSON
 
-/// A bit that turns in the newest part of a log, with records behind it.
+/// Flips a bit in a recent log record that is followed by further records.
 ///
-/// There it can only be damage: a record is written when the one before is durable. A node that takes it for the end of
-/// an interrupted write forgets what follows, which it may have acknowledged. The place is found by the fixed part of
-/// the disk format (docs/disk-format.md). The last records are spared, because there a node may rightly take damage for
-/// an interrupted write.
+/// Such damage cannot be a torn write, because a record is written only after the previous one is durable. A node that
+/// mistakes it for a torn write discards the later records, which it may have acknowledged. Records are located through
+/// the fixed part of the disk format (docs/disk-format.md). The very last records are left intact, because a node may
+/// legitimately treat damage there as a torn write.
 enum LogDamage {
     struct Record: Hashable {
         var offset: Int
@@ -16,21 +16,21 @@ enum LogDamage {
     private static let pageBytes = 4_096
     private static let headerBytes = 48
     private static let entriesType: UInt8 = 1
-    /// So many of the last records with entries come into question, and so many stay behind the damage.
+    /// The damage hits one of the last `newest` entry records, but none of the last `following`.
     private static let newest = 24
     private static let following = 4
-    /// Behind the fields of an entry, so that its payload is hit.
+    /// The number of bytes to skip at the start of a record's body, so that the flipped bit is in the entry's payload.
     private static let fieldBytes = 40
 
-    /// Those of a segment, from the first to the end of what was written.
+    /// Parses the records of a segment, up to the end of the written data.
     static func records(in segment: Data) -> [Record] {
         var records: [Record] = []
         var offset = pageBytes
         let bytes = [UInt8](segment)
-        let number = { (place: Int) in (0..<4).reduce(0) { $0 | Int(bytes[place + $1]) << (8 * $1) } }
+        let number = { (start: Int) in (0..<4).reduce(0) { $0 | Int(bytes[start + $1]) << (8 * $1) } }
         while offset + headerBytes <= bytes.count {
             let length = number(offset)
-            // Each says where it stands. Zeros, and what is left of an older file, do not.
+            // A valid record stores its own offset. Zeros and leftovers from a recycled file do not match it.
             guard number(offset + 40) == offset / 8, offset + headerBytes + length <= bytes.count else { break }
             let start = offset + headerBytes
             records.append(
@@ -40,7 +40,7 @@ enum LogDamage {
         return records
     }
 
-    /// - Returns: where to turn a bit; nil when too little was written.
+    /// Returns the offset of the byte to damage, or nil if the segment has too few records.
     static func place(in segment: Data, _ dice: inout Dice) -> Int? {
         let entries = records(in: segment).filter(\.isEntries)
         let candidates = entries.dropLast(following).suffix(newest - following).filter { $0.body.count > fieldBytes }
@@ -49,19 +49,20 @@ enum LogDamage {
         return Int.random(in: body.lowerBound + fieldBytes..<body.upperBound, using: &dice)
     }
 
-    /// - Parameter directory: the data directory of a node that does not run.
-    /// - Returns: what was done; nil when there was no such place.
+    /// Flips one bit in the newest log segment.
+    /// - Parameter directory: The data directory of a stopped node.
+    /// - Returns: A description of the damage, or nil if the segment has too few records.
     static func strike(_ directory: String, _ dice: inout Dice) throws(HarnessError) -> JSONValue? {
-        // The numbers in the names have leading zeros.
+        // Segment numbers are zero-padded, so the last name in sort order is the newest segment.
         let segments = RunDirectory.files(below: directory + "/log").filter { $0.hasSuffix(".log") }
         guard let path = segments.last else { throw HarnessError("\(directory) has no log") }
         guard let bytes = FileManager.default.contents(atPath: path) else { throw HarnessError("cannot read \(path)") }
-        guard let place = place(in: bytes, &dice) else { return nil }
+        guard let offset = place(in: bytes, &dice) else { return nil }
         let file = open(path, O_WRONLY | O_CLOEXEC)
         guard file >= 0 else { throw HarnessError("cannot open \(path)") }
         defer { close(file) }
-        var byte = bytes[place] ^ 1
-        guard pwrite(file, &byte, 1, off_t(place)) == 1 else { throw HarnessError("cannot write \(path)") }
-        return ["file": .string((path as NSString).lastPathComponent), "bit_turned_at": .integer(Int64(place))]
+        var byte = bytes[offset] ^ 1
+        guard pwrite(file, &byte, 1, off_t(offset)) == 1 else { throw HarnessError("cannot write \(path)") }
+        return ["file": .string((path as NSString).lastPathComponent), "bit_turned_at": .integer(Int64(offset))]
     }
 }

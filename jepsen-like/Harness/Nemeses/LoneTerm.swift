@@ -1,20 +1,22 @@
 import JSON
 
-/// The promise that a node which hears nobody keeps its term, so that it disturbs nobody when it is back.
+/// Checks that an isolated node does not raise its term, which would depose the leader when the node reconnects.
 ///
-/// A node is not blamed for what it heard before the cut, or for an election that had already begun.
+/// A term change that comes from a message received before the partition, or from an election already in progress, is
+/// not a violation.
 enum LoneTerm {
-    /// By then what was under way has come to nothing, also on a machine that is busy.
+    /// Long enough for in-flight messages and elections to finish, even on a busy machine.
     private static let settling = Duration.milliseconds(1_500)
-    /// Longer than any node waits before it would stand again.
+    /// Longer than the maximum election timeout.
     private static let interval = Duration.milliseconds(1_100)
 
-    /// The same strike; its end also looks at the terms of this node, which hears nobody meanwhile.
-    static func watched(_ strike: Strike, _ place: Int, _ mneme: MnemeDatabase) -> Strike {
+    /// Wraps a fault so that the isolated node's term is sampled while the fault is active and checked when it is
+    /// healed.
+    static func watched(_ fault: Strike, _ place: Int, _ mneme: MnemeDatabase) -> Strike {
         let process = mneme.nodes[place].processID
         let reading = Task { await readings(place, mneme) }
-        let heal = strike.undo
-        var watched = strike
+        let heal = fault.undo
+        var watched = fault
         watched.undo = { () async throws(HarnessError) in
             reading.cancel()
             let terms = await reading.value
@@ -32,8 +34,8 @@ enum LoneTerm {
         return watched
     }
 
-    /// Twice, because one rise may come from a last message that was read late; a node that stands without asking first
-    /// does so again and again.
+    /// Returns whether the term rose at least twice. One rise can come from a last message that was read late, whereas
+    /// a node that campaigns without a pre-vote raises its term repeatedly.
     static func keepsRising(_ terms: [UInt64]) -> Bool { zip(terms, terms.dropFirst()).count { $0 < $1 } >= 2 }
 
     private static func readings(_ place: Int, _ mneme: MnemeDatabase) async -> [UInt64] {

@@ -1,19 +1,20 @@
 import Client
 import JSON
 
-/// Faults between stores that federate, and of those beside the cluster.
+/// Shared code of the nemeses that target the links between federated stores and the stores outside the cluster.
 ///
-/// The cluster's own nodes are left to the other faults, except that a store may be cut off just as the cluster changes
-/// its leader. The evidence is what the proxy between stores held back, or a new process id.
+/// Other nemeses target the cluster's own nodes, although a store link may be cut just as the cluster's leader is
+/// killed. The evidence is the traffic that the store proxy affected, or a new process id.
 extension Nemesis {
     func needsMesh(_ bed: TestBed) -> String? {
         bed.mesh == nil ? "needs stores beside the cluster, which only the workloads 'mesh' and 'titles' have" : nil
     }
 }
 
+/// Disrupts the links between federated stores, and sometimes kills the cluster's leader at the same time.
 public struct StoreLinksNemesis: Nemesis {
     public let name = "stores-cut"
-    public let summary = "stores do not reach each other: refused, hung, unheard or slow, in one direction or both"
+    public let summary = "links between stores are reset, held, muted or slowed, in one direction or both"
     public let holdMilliseconds = 1_500...7_000
     public init() {}
     public func problem(in bed: TestBed) async -> String? { needsMesh(bed) }
@@ -37,7 +38,7 @@ public struct StoreLinksNemesis: Nemesis {
         let rule = dice.pick([StoreRule.reset, .hold, .mute, .slow(delay)])
         let before = await mesh.proxy.disturbed(on: links)
         await mesh.proxy.set(links, rule)
-        // Whoever leads next has to go on where the last one stopped.
+        // Sometimes kill the leader too: the next leader must resume replication where this one stopped.
         let leader = dice.chance(1, of: 3) ? await bed.database.leader() : nil
         if let leader { try await bed.database.nodes[leader].kill() }
         let detail: JSONValue = [
@@ -54,9 +55,10 @@ public struct StoreLinksNemesis: Nemesis {
     }
 }
 
+/// Kills one or all of the stores outside the cluster and restarts them.
 public struct StoreKillNemesis: Nemesis {
     public let name = "stores-kill"
-    public let summary = "kill -9 of stores beside the cluster, and their restart"
+    public let summary = "stores outside the cluster are killed with SIGKILL and restarted"
     public let holdMilliseconds = 300...6_000
     public init() {}
     public func problem(in bed: TestBed) async -> String? { needsMesh(bed) }
@@ -76,12 +78,13 @@ public struct StoreKillNemesis: Nemesis {
     }
 }
 
+/// Makes a v0.6.3 node fail, delay or reject the requests of its peers.
 public struct StoreTroubleNemesis: Nemesis {
     public static let errors = StoreTroubleNemesis(
-        name: "stores-trouble", summary: "a node of v0.6.3 answers others with 500 or 401, late, or not at all",
+        name: "stores-trouble", summary: "a v0.6.3 node responds to its peers with 500 or 401, late, or not at all",
         faults: ["error", "unauthorized", "hang", "hold", "slow-answer", "lost-answer", "cut-off"])
     public static let rejections = StoreTroubleNemesis(
-        name: "stores-reject", summary: "a node of v0.6.3 rejects every push with 413", faults: ["rejection"])
+        name: "stores-reject", summary: "a v0.6.3 node rejects every push with 413", faults: ["rejection"])
 
     public let name: String
     public let summary: String

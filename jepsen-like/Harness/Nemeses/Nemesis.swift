@@ -1,17 +1,12 @@
-// Something that is done to a cluster to see whether it keeps its promises.
-//
-// A fault says what it needs, does its harm, undoes it, and shows evidence that it happened. Without evidence it does
-// not count.
-
 import JSON
 
-/// Harm that was done and waits to be undone.
+/// A fault that has been injected and not yet healed.
 public struct Strike: Sendable {
-    /// Places of the nodes that were hit.
+    /// The indices of the affected nodes.
     public var nodes: [Int]
     public var detail: JSONValue
-    /// Ends the fault.
-    /// - Returns: evidence that it happened; nil when there is none.
+    /// Heals the fault.
+    /// - Returns: Evidence that the fault took effect, or nil if there is none.
     public var undo: @Sendable () async throws(HarnessError) -> JSONValue?
 
     public init(
@@ -23,16 +18,20 @@ public struct Strike: Sendable {
     }
 }
 
+/// Injects one kind of fault into a cluster.
+///
+/// A nemesis declares its prerequisites, injects the fault, heals it and returns evidence that the fault took effect. A
+/// fault without evidence does not count.
 public protocol Nemesis: Sendable {
-    /// The kind of fault, as in the command line and in reports.
+    /// The name of the fault on the command line and in reports.
     var name: String { get }
-    /// One sentence for people.
+    /// A one-line description for `mneme-jepsen list`.
     var summary: String { get }
-    /// How long the harm lasts.
+    /// The range of time for which the fault stays active before it is healed.
     var holdMilliseconds: ClosedRange<Int> { get }
-    /// Why it cannot be done here; nil when it can.
+    /// Returns the reason why this run cannot inject the fault, or nil if it can.
     func problem(in bed: TestBed) async -> String?
-    /// - Returns: nil when there is nothing to hit at this moment.
+    /// Injects the fault, or returns nil if there is currently no suitable target.
     func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike?
 }
 
@@ -43,7 +42,8 @@ extension Nemesis {
     func needsMneme(_ bed: TestBed) -> String? {
         bed.mneme == nil ? "\(bed.database.name) has no such command here" : nil
     }
-    /// For faults that drop or delay single messages in one direction.
+    /// Returns a skip reason unless the run has the proxy, which is needed to drop or delay single messages in one
+    /// direction.
     func needsProxy(_ bed: TestBed) -> String? {
         needsMneme(bed) ?? (bed.database.proxy == nil ? "needs the proxy, which this run does without" : nil)
     }
@@ -58,10 +58,11 @@ extension Nemesis {
     }
 }
 
+/// The registry of all nemeses.
 public enum Nemeses {
     public static let all: [any Nemesis] = broad + directed
 
-    /// They come by chance, where and when they like.
+    /// Nemeses that pick their targets and timing at random.
     private static let broad: [any Nemesis] = [
         KillNemesis(), StopNemesis(), PauseNemesis(), PartitionNemesis(), PoorLinkNemesis(), LateCutNemesis(),
         TransferNemesis(), ReplaceNemesis(), ClockNemesis(), DiskFullNemesis(), SyncErrorNemesis(), DiskStallNemesis(),
@@ -69,7 +70,7 @@ public enum Nemeses {
         PowerLossNemesis(), BlackoutNemesis(), CorruptionNemesis(), RestoredNemesis(), StoreLinksNemesis(),
         StoreKillNemesis(), StoreTroubleNemesis.errors, StoreTroubleNemesis.rejections,
     ]
-    /// Each brings about one situation, which chance rarely does.
+    /// Nemeses that each set up one specific situation, which random faults rarely produce.
     private static let directed: [any Nemesis] = [
         PartitionNemesis(always: .isolate), StaleLeaderNemesis(), LameHandoverNemesis(), CutElectionNemesis(),
         InstallNemesis(), InstallNemesis(then: .nothing), FailpointNemesis(), FailpointNemesis(isOnlyInstalls: true),
@@ -79,22 +80,24 @@ public enum Nemeses {
         StrangerNemesis(), SilentLogNemesis(),
     ]
 
-    /// Those that the preload libraries are for. `install-cut` can do without them, and cuts no power then.
+    /// Returns whether the fault uses the preload libraries. `install-cut` also works without them, but then does not
+    /// cut power.
     static func wantsShims(_ name: String) -> Bool { shimmed.contains(name) || name.hasPrefix("last-copies") }
     private static let shimmed: Set<String> = [
         "clock", "clock-ahead", "disk-full", "sync-error", "disk-stall", "power", "blackout", "cut-election",
         "install-cut", "crowded-disk",
     ]
 
-    /// Those that cannot be done between network namespaces.
+    /// Returns whether the fault needs the proxy, and therefore cannot run with network namespaces.
     public static func needsProxy(_ name: String) -> Bool { proxied.contains(name) || name.hasPrefix("last-copies") }
     private static let proxied: Set<String> = [
         "slow", "late-cut", "stale-leader", "lame-handover", "cut-election", "install-cut", "install", "stranger",
     ]
 
+    /// Looks up a nemesis by its fault name, and throws an error that lists the valid names if there is none.
     public static func named(_ name: String) throws(HarnessError) -> any Nemesis {
         guard let found = all.first(where: { $0.name == name }) else {
-            throw HarnessError("there is no fault '\(name)'; there are \(all.map(\.name).joined(separator: ", "))")
+            throw HarnessError("unknown fault '\(name)'; valid faults: \(all.map(\.name).joined(separator: ", "))")
         }
         return found
     }

@@ -1,24 +1,25 @@
-// Faults between nodes: links cut in every shape, and links that are merely bad.
+// Network nemeses: partitions of various shapes, and unreliable links.
 //
-// The evidence is what the proxy or the packet filter kept from arriving.
+// The evidence is the traffic that the proxy or the packet filter affected.
 
 import JSON
 
-/// Which links a partition cuts.
+/// The topology of a partition.
 enum PartitionShape: String, CaseIterable {
-    /// One node alone; the leader more often than others.
+    /// One node is isolated, with a bias towards the leader.
     case isolate
     case halves
-    /// Each node sees a majority, no two the same.
+    /// Each node reaches a majority, and no two nodes reach the same one.
     case ring
-    /// Two halves that one node belongs to both of.
+    /// Two halves are separated, but one node can reach both.
     case bridge
-    /// One node hears nobody.
+    /// One node receives no messages.
     case oneWayIn
-    /// One node is heard by nobody.
+    /// One node's outgoing messages are lost.
     case oneWayOut
 
-    /// - Parameter first: the node that the shape is about, where it is about one.
+    /// Returns the links to cut.
+    /// - Parameter first: The node that the shape singles out, if it singles one out.
     func links(_ count: Int, first: Int, _ dice: inout Dice) -> Set<Link> {
         let others = (0..<count).filter { $0 != first }.shuffled(using: &dice)
         switch self {
@@ -32,7 +33,7 @@ enum PartitionShape: String, CaseIterable {
             let half = others.count / 2
             return Link.between(Array(others[..<half]), Array(others[half...]))
         case .ring:
-            // In a circle each keeps the neighbours that make a majority with it.
+            // The nodes form a ring, and each keeps links to just enough neighbours to form a majority.
             let circle = [first] + others
             let reach = (count / 2 + 1) / 2
             var cut: Set<Link> = []
@@ -47,24 +48,25 @@ enum PartitionShape: String, CaseIterable {
     }
 }
 
+/// Partitions the cluster, through the proxy or through packet filters in network namespaces.
 public struct PartitionNemesis: Nemesis {
     public let name: String
     public let summary: String
     public let holdMilliseconds: ClosedRange<Int>
-    /// nil: another one each time.
+    /// Nil picks a random shape each time.
     private let shape: PartitionShape?
 
     public init() {
         name = "partition"
-        summary = "links between nodes are cut: one node alone, halves, a ring, a bridge, one direction"
+        summary = "the network is partitioned: one isolated node, halves, a ring, a bridge, or one direction only"
         holdMilliseconds = 1_000...7_000
         shape = nil
     }
 
-    /// The same shape each time, for long enough to see what a node does that is left alone.
+    /// Creates a nemesis that always uses one shape, and holds it long enough to observe how an isolated node behaves.
     init(always shape: PartitionShape) {
         name = shape.rawValue
-        summary = "links are cut in one shape: \(shape.rawValue)"
+        summary = "the network is partitioned in a fixed shape: \(shape.rawValue)"
         holdMilliseconds = 4_500...5_500
         self.shape = shape
     }
@@ -72,34 +74,35 @@ public struct PartitionNemesis: Nemesis {
     public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
         let count = bed.database.nodes.count
         guard count > 1, let first = await Targets.one(bed, &dice) else { return nil }
-        // Of three nodes a ring cuts nothing, and a bridge may cut two followers, who have nothing to say to each other.
+        // With three nodes a ring cuts no link, and a bridge may only separate two followers, which exchange no
+        // messages.
         let shapes = PartitionShape.allCases.filter { count > 3 || $0 != .ring && $0 != .bridge }
         let shape = shape ?? dice.pick(shapes)
         let links = shape.links(count, first: first, &dice)
         let detail: JSONValue = ["shape": .string(shape.rawValue)]
         if let namespaces = bed.mneme?.options.namespaces {
             try await namespaces.cut(links)
-            let strike = Strike(nodes: [first], detail: detail) { () async throws(HarnessError) in
+            let fault = Strike(nodes: [first], detail: detail) { () async throws(HarnessError) in
                 var dropped = 0
                 for place in 0..<count { dropped += try await namespaces.droppedPackets(at: place) }
                 try await namespaces.cut([])
                 return dropped > 0 ? ["packets_dropped": .integer(Int64(dropped))] : nil
             }
-            return Self.watched(strike, shape, first, bed)
+            return Self.watched(fault, shape, first, bed)
         }
         guard let proxy = bed.database.proxy else { return nil }
-        // Of a stream that is not ours nothing can be left out: it is held back.
+        // Another database's byte stream has no known message boundaries, so it can be held or reset but not dropped.
         let cuts: [LinkRule.Cut] = bed.mneme == nil ? [.hold, .reset] : [.drop, .hold, .reset, .halfOpen]
         let cut = bed.sabotage == .idlePartitions ? .open : dice.pick(cuts)
-        let strike = await Self.disturb(
+        let fault = await Self.disturb(
             proxy, links, LinkRule(cut: cut), [first], ["shape": .string(shape.rawValue), "by": .string(cut.rawValue)])
-        return cut == .open ? strike : Self.watched(strike, shape, first, bed)
+        return cut == .open ? fault : Self.watched(fault, shape, first, bed)
     }
 
-    /// A node that is quite alone is watched: it has a promise to keep.
-    private static func watched(_ strike: Strike, _ shape: PartitionShape, _ place: Int, _ bed: TestBed) -> Strike {
-        guard shape == .isolate, let mneme = bed.mneme else { return strike }
-        return LoneTerm.watched(strike, place, mneme)
+    /// Adds the check that a fully isolated Mneme node does not raise its term.
+    private static func watched(_ fault: Strike, _ shape: PartitionShape, _ place: Int, _ bed: TestBed) -> Strike {
+        guard shape == .isolate, let mneme = bed.mneme else { return fault }
+        return LoneTerm.watched(fault, place, mneme)
     }
 
     static func disturb(
@@ -116,9 +119,10 @@ public struct PartitionNemesis: Nemesis {
     }
 }
 
+/// Delays, drops, duplicates, reorders and corrupts messages on the links of one node or of all nodes.
 public struct PoorLinkNemesis: Nemesis {
     public let name = "slow"
-    public let summary = "messages are late, lost, doubled, out of order or damaged"
+    public let summary = "messages are delayed, dropped, duplicated, reordered or corrupted"
     public let holdMilliseconds = 2_000...8_000
     public init() {}
 
@@ -134,7 +138,7 @@ public struct PoorLinkNemesis: Nemesis {
             .filter { $0.from != $0.to && (isAll || $0.from == first || $0.to == first) }
         var rule = LinkRule.poor
         if dice.chance(1, of: 3) { rule.delayMilliseconds = 50...400 }
-        // A damaged message ends its connection, so a few are enough.
+        // A corrupted message closes its connection, so a low rate is enough.
         if dice.chance(1, of: 3) { rule.corruptedPerMille = 3 }
         return await PartitionNemesis.disturb(proxy, Set(links), rule, [first], ["all": .bool(isAll)])
     }

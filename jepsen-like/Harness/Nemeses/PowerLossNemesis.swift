@@ -1,13 +1,13 @@
 import JSON
 import ShimState
 
-/// Power cuts: a node is killed, and everything it had written without syncing is taken away.
+/// Simulates power loss: kills nodes and discards data that they had written but not synced.
 ///
-/// The node restarts after that roll-back. `kill -9` alone proves nothing about disks, because unsynced writes survive
-/// it.
+/// The nodes restart after this rollback. `kill -9` alone does not test durability, because unsynced writes survive it
+/// in the page cache.
 public struct PowerLossNemesis: Nemesis {
     public let name = "power"
-    public let summary = "power is cut: one node, some, or all lose what they had not synced"
+    public let summary = "one, some or all nodes lose power, and with it their unsynced data"
     public let holdMilliseconds = 100...2_000
     public init() {}
     public func problem(in bed: TestBed) async -> String? { needsShims(bed) }
@@ -17,13 +17,14 @@ public struct PowerLossNemesis: Nemesis {
         return places.isEmpty ? nil : try await Self.cut(places, bed, &dice)
     }
 
-    /// At these nodes, all at once or within three seconds of each other.
+    /// Cuts the power of these nodes, either simultaneously or staggered by up to three seconds each.
     static func cut(_ places: [Int], _ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike {
         guard let mneme = bed.mneme, let shims = mneme.options.shims else {
             throw HarnessError("a power loss needs the disk shim")
         }
         let isStaggered = places.count > 1 && dice.chance(1, of: 3)
-        // Between a write and its sync lies less than a millisecond; a disk that hangs makes room for the cut to fall there.
+        // A write is normally synced within a millisecond. Stalling syncs widens that window so that the power loss can
+        // hit it.
         if dice.chance(1, of: 2) {
             for place in places {
                 var hanging = disk_shim_faults()
@@ -44,20 +45,20 @@ public struct PowerLossNemesis: Nemesis {
     }
 }
 
-/// What nodes had written and not synced when their power went.
+/// The amount of unsynced data that nodes lost in a simulated power loss.
 struct UnsyncedLoss: Sendable {
     var writes: UInt64 = 0
     var blocks: UInt64 = 0
     var names: UInt64 = 0
 
-    /// Nodes that wrote past the shim, or had synced everything at that moment, lost nothing and prove nothing.
+    /// Nil if the nodes bypassed the shim or had synced everything, because such a power loss proves nothing.
     var evidence: JSONValue? {
         guard writes > 0, blocks + names > 0 else { return nil }
         return ["blocks_lost": .integer(Int64(blocks)), "names_lost": .integer(Int64(names))]
     }
 
-    /// Ends these nodes, takes it away, and leaves their disks well.
-    /// - Parameter isTotal: nothing of it survives; otherwise the dice say how much does.
+    /// Kills the nodes, discards their unsynced data and clears their disk faults.
+    /// - Parameter isTotal: Whether all unsynced data is lost. Otherwise a random part of it survives.
     static func take(
         from places: [Int], _ mneme: MnemeDatabase, _ shims: Shims, isTotal: Bool = false, _ dice: inout Dice
     ) async throws(HarnessError) -> UnsyncedLoss {
@@ -75,23 +76,23 @@ struct UnsyncedLoss: Sendable {
     }
 }
 
-/// The worst case: everybody loses power, again and again, while clients write.
+/// Cuts the power of all nodes at once, repeatedly, while clients write.
 public struct BlackoutNemesis: Nemesis {
     public let name = "blackout"
-    public let summary = "power is cut for all nodes at once, and each loses what it had not synced"
+    public let summary = "all nodes lose power at once, and with it their unsynced data"
     public let holdMilliseconds = 0...300
     public init() {}
     public func problem(in bed: TestBed) async -> String? { needsShims(bed) }
 
     public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
         let places = Array(0..<bed.database.founderCount)
-        var strike = try await PowerLossNemesis.cut(places, bed, &dice)
-        let start = strike.undo
-        strike.undo = { () async throws(HarnessError) in
+        var fault = try await PowerLossNemesis.cut(places, bed, &dice)
+        let start = fault.undo
+        fault.undo = { () async throws(HarnessError) in
             let evidence = try await start()
             try await bed.database.settled(places, within: .seconds(60))
             return evidence
         }
-        return strike
+        return fault
     }
 }

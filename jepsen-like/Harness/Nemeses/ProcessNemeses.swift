@@ -1,13 +1,11 @@
 import ClusterTools
-/// Faults of whole processes: killed, stopped in order, or standing still.
-///
-/// The evidence is a new process id, an exit code, or the system's report that the process is stopped.
 import Foundation
 import JSON
 
+/// Kills nodes with SIGKILL and restarts them. The evidence is their new process ids.
 public struct KillNemesis: Nemesis {
     public let name = "kill"
-    public let summary = "kill -9 of one node, some, or all, and their restart"
+    public let summary = "one, some or all nodes are killed with SIGKILL and restarted"
     public init() {}
 
     public func strike(_ bed: TestBed, _ dice: inout Dice) async throws(HarnessError) -> Strike? {
@@ -27,9 +25,10 @@ public struct KillNemesis: Nemesis {
     }
 }
 
+/// Stops one node gracefully, or all nodes in a rolling restart. The evidence is their exit statuses.
 public struct StopNemesis: Nemesis {
     public let name = "stop"
-    public let summary = "an orderly end of one node after another, as in an upgrade"
+    public let summary = "nodes are stopped gracefully one at a time, as in a rolling upgrade"
     public let holdMilliseconds = 0...500
     public init() {}
 
@@ -42,7 +41,7 @@ public struct StopNemesis: Nemesis {
         for place in places.dropFirst() {
             exits.append(try await Self.stop(place, bed))
             try await bed.database.start(place)
-            // The next one only goes when this one is back, as an operator would do it.
+            // As in a real rolling restart, stop the next node only after this one has caught up.
             try await bed.database.settled(running, within: .seconds(30))
         }
         exits.append(try await Self.stop(first, bed))
@@ -55,7 +54,7 @@ public struct StopNemesis: Nemesis {
 
     private static func stop(_ place: Int, _ bed: TestBed) async throws(HarnessError) -> JSONValue {
         let exit = try await bed.database.nodes[place].stop()
-        // etcd ends itself with the signal that it was asked with, and so does a node that had not begun to serve.
+        // etcd exits by re-raising SIGTERM, and a Mneme node that has not started serving also dies of the signal.
         guard exit == .code(0) || exit == .signal(SIGTERM) else {
             throw HarnessError(
                 "\(bed.database.name(of: place)) was asked to stop and ended with \(exit?.description ?? "nothing")",
@@ -65,9 +64,10 @@ public struct StopNemesis: Nemesis {
     }
 }
 
+/// Pauses nodes with SIGSTOP and resumes them. The evidence is that the kernel reports them as stopped.
 public struct PauseNemesis: Nemesis {
     public let name = "pause"
-    public let summary = "a node stands still and goes on as if nothing had happened"
+    public let summary = "nodes are paused with SIGSTOP and later resumed"
     public let holdMilliseconds = 500...6_000
     public init() {}
 

@@ -2,15 +2,15 @@ import Client
 import ClusterTools
 import JSON
 
-/// What an operator does with a node whose disk was damaged.
+/// Repairs a node with a damaged disk, as an operator would.
 ///
-/// It waits for a node that copes by itself, and runs `mneme recover` for one that gives up. A running node is never
-/// rebuilt.
+/// The repair waits for a node that recovers by itself, and runs `mneme recover` for one that exits. A running node is
+/// never rebuilt.
 extension MnemeDatabase {
     private static let repairLimit = Duration.seconds(40)
 
-    /// Waits until the node has caught up, or rebuilds it when it gives up.
-    /// - Returns: whether it gave up.
+    /// Waits until the node has caught up, and rebuilds it if it exits.
+    /// - Returns: Whether the node exited and had to be rebuilt.
     func repair(_ place: Int) async throws(HarnessError) -> Bool {
         let deadline = ContinuousClock.now + Self.repairLimit
         var refused = false
@@ -18,7 +18,8 @@ extension MnemeDatabase {
             if !nodes[place].isRunning {
                 refused = true
                 do throws(HarnessError) { try await rebuild(place) } catch {
-                    // Whoever led may have been this node: until another does, nobody can take in a new one.
+                    // This node may have been the leader. The cluster cannot add a member until it has elected another,
+                    // so retry.
                     guard ContinuousClock.now < deadline, await pause(.milliseconds(300)) else {
                         throw HarnessError("\(error)", isFinding: true)
                     }
@@ -30,7 +31,7 @@ extension MnemeDatabase {
             let found = await standings()
             let leading = found.compactMap(\.self).filter(\.isLeader).max { $0.term < $1.term }
             if let own = found[place], let leading, own.applied + 50 >= leading.committed {
-                // Damage shows when it is read: once through everything, before it counts as well.
+                // Damage is detected only when it is read, so read every table before treating the node as healthy.
                 let all = ClientRequest(method: "GET", target: "/cluster/v1/digests?tables=true")
                 if await json(all, place, within: .seconds(20)) != nil { return refused }
             }
@@ -41,23 +42,23 @@ extension MnemeDatabase {
         }
     }
 
-    /// `mneme recover`: the cluster takes in a new node in place of this one.
+    /// Runs `mneme recover`, which replaces this node with a new member.
     func rebuild(_ place: Int) async throws(HarnessError) {
         let others = nodes.indices.filter { $0 != place && nodes[$0].isRunning }.map { endpoint(of: $0).url }
         let id = await nodeIDs()[peerAddress(of: place)]
-        var words = [
+        var command = [
             options.executable, "recover", "--from-peers", others.joined(separator: ","), "--data-dir",
             dataDirectory(of: place), "--advertise", peerAddress(of: place),
         ]
-        if let id { words += ["--replaces", "\(id)"] }
-        if let place = options.serveArguments.firstIndex(of: "--segment-bytes") {
-            words += options.serveArguments[place...place + 1]
+        if let id { command += ["--replaces", "\(id)"] }
+        if let flagIndex = options.serveArguments.firstIndex(of: "--segment-bytes") {
+            command += options.serveArguments[flagIndex...flagIndex + 1]
         }
-        _ = try await SystemCommand.run(words, environment: tls?.environment ?? [:])
+        _ = try await SystemCommand.run(command, environment: tls?.environment ?? [:])
         becameAnother(place)
     }
 
-    /// Ids of the members by their address.
+    /// Returns the member ids, keyed by address.
     private func nodeIDs() async -> [String: UInt64] {
         guard let leader = await leader(),
             let rows = await json(.init(method: "GET", target: "/cluster/v1/members"), leader)?["members"]?.arrayValue

@@ -1,20 +1,21 @@
 import Foundation
 import JSON
 
-/// An operator's mistake: the directory of a node is put back from an older copy of itself, and the node started.
+/// Simulates an operator error: a node's data directory is restored from an older copy and the node is started.
 ///
-/// The others have met it since, so it has to end by itself and say what to do; then it is rebuilt from them. In every
-/// second case it would be needed for a majority that never heard of the last writes:
-///  1. f of 2f + 1 nodes are cut off; the other f + 1, the node among them, go on and acknowledge.
-///  2. Those f others end, the node is put back, and the f that fell behind are heard again.
+/// The other nodes have seen the node's later state, so it must exit and explain what to do. It is then rebuilt from
+/// its peers. In half of the cases the node would complete a majority that lacks the latest writes:
+///  1. f of the 2f + 1 nodes are cut off. The other f + 1, including the target, keep acknowledging writes.
+///  2. The target's f companions are killed, the target is restored, and the f lagging nodes are reconnected.
 ///
-/// A second node is put back only after the first has recovered.
+/// Another node is restored only after the first has recovered.
 public struct RestoredNemesis: Nemesis {
     public let name = "restored"
-    public let summary = "the directory of one node is put back from an older copy, perhaps while others are down"
+    public let summary =
+        "one node's data directory is restored from an older copy, sometimes while other nodes are down"
     public let holdMilliseconds = 1_000...4_000
     private static let endLimit = Duration.seconds(30)
-    /// Of a node that must not be started again.
+    /// The exit code of a node that must not be restarted.
     private static let endCode: Int32 = 78
     public init() {}
 
@@ -29,10 +30,11 @@ public struct RestoredNemesis: Nemesis {
         _ = try await mneme.nodes[place].stop()
         try Self.replace(copy, by: directory)
         try await mneme.start(place)
-        // Whoever has not heard of this start could not know the copy; what was heard is on disk a moment later.
+        // A peer can recognize the copy as outdated only if it has seen this restart. The pause lets the peers persist
+        // that.
         try await mneme.settled(Array(mneme.nodes.indices), within: .seconds(60))
         await pause(.milliseconds(300))
-        // For an even number of nodes, half of them are none that could go on.
+        // This variant needs an odd node count, because half of an even count is not a quorum.
         let isNeeded = mneme.proxy != nil && mneme.nodes.count % 2 == 1 && dice.chance(1, of: 2)
         let others = mneme.nodes.indices.filter { $0 != place }.shuffled(using: &dice)
         let (behind, down) = isNeeded ? (others.prefix(others.count / 2), others.dropFirst(others.count / 2)) : ([], [])
@@ -66,7 +68,10 @@ public struct RestoredNemesis: Nemesis {
         let exit = mneme.nodes[place].exit
         guard exit == .code(endCode), String(decoding: log, as: UTF8.self).contains("older copy") else {
             throw HarnessError(
-                "\(mneme.name(of: place)) ended on an older copy with \(exit?.description ?? "nothing"), and these words:"
+                """
+                \(mneme.name(of: place)) ended on an older copy with \(exit?.description ?? "nothing"), and these \
+                words:
+                """
                     + NodeLogs.tail(mneme.nodes[place].logPath), isFinding: true)
         }
     }

@@ -1,12 +1,12 @@
 import ClusterTools
 import JSON
 
-/// A node runs with its output on a full pipe that nobody reads.
+/// Runs a node with its log output redirected to a full pipe that is never read.
 ///
-/// It has to catch up, serve and end in order like any other. The evidence is that the pipe was full to the end.
+/// The node must still catch up, serve requests and shut down cleanly. The evidence is that the pipe stayed full.
 public struct SilentLogNemesis: Nemesis {
     public let name = "silent-log"
-    public let summary = "nobody reads what a node logs; it has to work and to stop all the same"
+    public let summary = "a node's log output is blocked; it must still serve requests and stop cleanly"
     public init() {}
 
     public func problem(in bed: TestBed) async -> String? { needsMneme(bed) }

@@ -1,25 +1,24 @@
-// A leader that believes in its office while the others have replaced it.
+// A nemesis that makes a leader believe that it still leads after the other nodes have replaced it.
 //
-// A leader steps down when no majority answered for an election timeout. Here the answers of a majority come later and
-// later, and when the links are cut those of the last seconds are still on their way:
-//  1. The leader hears its followers more and more late, without a gap.
-//  2. Nothing of it reaches them any more. They elect another, which takes writes.
-//  3. For more than a second the old one still hears old answers. Whatever it says in that time has to be worth
-//     nothing.
+// A leader steps down when it gets no responses from a majority for an election timeout. Here the majority's responses
+// are delayed more and more, so that several seconds of them are still in flight when the links are cut:
+//  1. The delay of the followers' responses grows gradually, without a gap.
+//  2. The leader's messages are dropped. The followers elect a new leader, which accepts writes.
+//  3. The old leader keeps receiving old responses for more than a second. It must not serve stale data in that time.
 //
-// No delayed message may outlive the fault.
+// No delayed message may be delivered after the fault is healed.
 
 import JSON
 
-/// Who is where when a leader is replaced behind its back.
+/// The sides of the partition in a `stale-leader` fault.
 struct StaleSides: Hashable, Sendable {
     var leader: Int
-    /// They hear nobody but the leader, and are too few to keep it in office.
+    /// The minority that stays connected to the old leader and is cut off from the other nodes.
     var companions: [Int]
-    /// A majority.
+    /// The majority that elects a new leader.
     var others: [Int]
 
-    /// - Returns: nil where the leader belongs to every majority.
+    /// - Returns: Nil if the cluster is too small to form a majority without the leader.
     init?(count: Int, leader: Int, _ dice: inout Dice) {
         let majority = count / 2 + 1
         let rest = (0..<count).filter { $0 != leader }.shuffled(using: &dice)
@@ -29,16 +28,18 @@ struct StaleSides: Hashable, Sendable {
         companions = rest.dropFirst(majority).sorted()
     }
 
-    /// What the leader hears of the others.
+    /// The links that carry the majority's responses to the old leader.
     var answers: Set<Link> { Set(others.map { Link($0, leader) }) }
-    /// What is cut. Companions must not hear of the new term either: they would tell the leader.
+    /// The links to cut. The companions must not learn of the new term either, or they would pass it on to the old
+    /// leader.
     var severed: Set<Link> { Set(others.map { Link(leader, $0) }).union(Link.between(companions, others)) }
 }
 
+/// Feeds a leader delayed responses while a majority elects a new leader.
 public struct StaleLeaderNemesis: Nemesis {
     public let name = "stale-leader"
-    public let summary = "a leader goes on hearing old answers while the others elect another"
-    /// The first message of the new leader arrives at the old one after about three seconds.
+    public let summary = "a leader keeps receiving delayed responses while the other nodes elect a new leader"
+    /// The new leader's first message reaches the old leader after about three seconds.
     public let holdMilliseconds = 3_400...3_600
     private static let latestMilliseconds = 2_500
     private static let stepMilliseconds = 100
@@ -52,7 +53,8 @@ public struct StaleLeaderNemesis: Nemesis {
             let leader = await bed.database.leader(), let sides = StaleSides(count: count, leader: leader, &dice)
         else { return nil }
         let before = await proxy.disturbed(on: sides.answers.union(sides.severed))
-        // In one step there would be no answer for longer than an election timeout.
+        // Raise the delay gradually. A single step would leave the leader without responses for more than an election
+        // timeout.
         for late in stride(from: Self.stepMilliseconds, through: Self.latestMilliseconds, by: Self.stepMilliseconds) {
             await proxy.set(sides.answers, .late(late...late))
             await pause(.milliseconds(Self.stepMilliseconds))
@@ -62,11 +64,11 @@ public struct StaleLeaderNemesis: Nemesis {
             return nil
         }
         await proxy.set(sides.severed, LinkRule(cut: .drop))
-        let watch = Task { await Self.seesTwoLeaders(bed.database) }
+        let monitor = Task { await Self.seesTwoLeaders(bed.database) }
         let detail: JSONValue = ["late_ms": .integer(Int64(Self.latestMilliseconds))]
         return Strike(nodes: [leader] + sides.companions, detail: detail) { () async throws(HarnessError) in
-            watch.cancel()
-            let hadTwo = await watch.value
+            monitor.cancel()
+            let hadTwo = await monitor.value
             let disturbed = await proxy.disturbed(on: sides.answers.union(sides.severed)) - before
             await proxy.set(sides.severed, .open)
             await proxy.renew(sides.answers)
@@ -75,7 +77,7 @@ public struct StaleLeaderNemesis: Nemesis {
         }
     }
 
-    /// Until it has seen two, each in a term of its own, or is cancelled.
+    /// Polls until two nodes claim leadership in different terms, or until the task is cancelled.
     private static func seesTwoLeaders(_ database: any Database) async -> Bool {
         repeat {
             let leading = await database.standings().compactMap(\.self).filter(\.isLeader)

@@ -4,14 +4,16 @@ import Foundation
 import JSON
 import Posix
 
-/// Another cluster of the same name starts on the port of a stopped node, and with its id.
+/// Starts a foreign cluster with the same name on the port of a stopped node, using that node's id.
 ///
-/// The stranger also adds a running node as a member, under so high an id that it counts all ids of the cluster as
-/// removed. So each side dials the other. Neither may end; the evidence is the stranger's refusals.
+/// The foreign node also adds one of the running nodes as a member, with an id so high that it treats all ids of the
+/// real cluster as removed. Each side therefore connects to the other, and neither may exit. The evidence is the number
+/// of connections that the foreign node refused.
 public struct StrangerNemesis: Nemesis {
     public let name = "stranger"
-    public let summary = "another cluster of the same name takes the port of a stopped node and dials a running one"
-    /// A node dials a port that refused it once a second.
+    public let summary =
+        "another cluster with the same name takes over a stopped node's port and connects to a running node"
+    /// Longer than the one second after which a node retries a refused connection.
     public let holdMilliseconds = 1_500...4_000
     public init() {}
 
@@ -31,14 +33,14 @@ public struct StrangerNemesis: Nemesis {
             "--cluster-id", mneme.clusterName, "--node-id", "\(id)", "--port", "\(port)", "--raft-port",
             "\(mneme.raftPorts[place])",
         ]
-        // With a certificate of the same authority, only the identity of the cluster tells the two apart.
+        // The certificate comes from the same CA, so only the cluster identity distinguishes the two clusters.
         if let tls = mneme.tls { arguments += tls.arguments(of: place, knownPorts: []) + ["--allow-plain", "clients"] }
         try await mneme.nodes[place].kill()
         try stranger.start(NodeProcess.Launch(executable: mneme.options.executable, arguments: arguments))
         let hasAdded = await Self.add("127.0.0.1:\(mneme.raftPorts[other])", throughPort: port)
         return Strike(nodes: [place]) { () async throws(HarnessError) in
             try await stranger.kill()
-            // What is left goes with the directory of the run.
+            // Any leftovers are removed with the run's directory.
             try? FileManager.default.removeItem(atPath: directory)
             if let end = stranger.unexpectedEnds.first {
                 throw HarnessError(end + NodeLogs.tail(stranger.logPath), isFinding: true)
@@ -54,7 +56,7 @@ public struct StrangerNemesis: Nemesis {
             endpoints: [Endpoint(host: "127.0.0.1", port: port)],
             options: ClientOptions(givesUpWhenNobodyListens: false))
         let member = NewMember(id: 1_000_000, address: address, isLearner: true)
-        // A strike in which this fails has no evidence.
+        // If this fails, the fault is recorded without evidence.
         return (try? await client.addMember(member, waitMilliseconds: 0)) != nil
     }
 }

@@ -1,20 +1,20 @@
-/// Chooses the nodes that a fault hits.
+/// Chooses the nodes that a fault targets.
 ///
-/// Leaders are hit more often than others, because that is where things go wrong.
+/// The choice is biased towards the leader, because faults on the leader expose the most bugs.
 enum Targets {
-    /// Nodes that run and are not stopped.
+    /// Returns the nodes that are running and not paused.
     static func running(_ bed: TestBed) -> [Int] {
         bed.database.nodes.indices.filter { bed.database.nodes[$0].isRunning && !bed.database.nodes[$0].isPaused }
     }
 
-    /// One node, the leader in two of five cases.
+    /// Picks the leader with probability 2/5, and otherwise a random running node.
     static func one(_ bed: TestBed, _ dice: inout Dice) async -> Int? {
         if dice.chance(2, of: 5), let leader = await bed.database.leader() { return leader }
         let running = running(bed)
         return running.isEmpty ? nil : dice.pick(running)
     }
 
-    /// One node, a minority, a majority or all of them.
+    /// Picks one node, a minority, a majority or all nodes.
     static func some(_ bed: TestBed, _ dice: inout Dice) async -> [Int] {
         let running = running(bed)
         let majority = bed.database.founderCount / 2 + 1

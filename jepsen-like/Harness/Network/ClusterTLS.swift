@@ -2,16 +2,17 @@ import Client
 import ClusterTools
 import Posix
 
-/// What a run with TLS adds to a cluster: certificates, and a port of the proxy for each direction of each pair.
+/// The extra resources of a run with TLS: certificates, and a proxy port for each direction of each pair of nodes.
 struct ClusterTLS: Sendable {
-    /// From 1970 to beyond 2500, because faults set the nodes' clocks years off.
+    /// Certificates are valid from 1970 to beyond 2500, because clock faults shift the nodes' clocks by years.
     private static let validity: ClosedRange<Int64> = 0...17_000_000_000
-    /// Which number a replaced node gets is not known beforehand, so every certificate is good for all up to this.
+    /// Every certificate is valid for all node ids up to this one, because the id of a replacement node is not known in
+    /// advance.
     private static let numberMax: UInt64 = 500
 
     private let nodeDirectories: [String]
     private let clientDirectory: String
-    /// One row for each dialler; empty without a proxy.
+    /// The proxy ports as a matrix with one row per connecting node. Empty if the run has no proxy.
     private let pairPorts: [Int]
 
     init(in directory: String, hosts: [String], pairPorts: [Int]) throws(HarnessError) {
@@ -22,13 +23,14 @@ struct ClusterTLS: Sendable {
         }
         try operating { () throws(ToolError) in try folder.create(holders, valid: Self.validity) }
         nodeDirectories = holders.map { folder.files(of: $0).directory }
-        // The folder itself has the authority and no certificate, so clients are whoever their requests say.
+        // The top-level folder holds the CA but no client certificate, so clients are identified by their requests
+        // alone.
         clientDirectory = folder.path
         self.pairPorts = pairPorts
     }
 
     var trust: ClientTrust { .directory(clientDirectory) }
-    /// For commands of `mneme` that talk to the cluster.
+    /// The environment for `mneme` commands that connect to the cluster.
     var environment: [String: String] { [ClientTrust.variable: clientDirectory] }
 
     private func port(_ link: Link) -> Int { pairPorts[link.from * nodeDirectories.count + link.to] }
@@ -40,12 +42,14 @@ struct ClusterTLS: Sendable {
         }
     }
 
-    /// - Parameter knownPorts: where the cluster knows its members. That is replicated, so it cannot differ by dialler.
+    /// Returns the TLS flags of one node.
+    /// - Parameter knownPorts: The members' advertised ports. They are replicated and so cannot differ per node, which
+    ///   is why `--dial-via` redirects them.
     func arguments(of place: Int, knownPorts: [Int]) -> [String] {
-        var words = ["--certs", nodeDirectories[place]]
+        var flags = ["--certs", nodeDirectories[place]]
         for (other, known) in knownPorts.enumerated() where other != place && !pairPorts.isEmpty {
-            words += ["--dial-via", "127.0.0.1:\(known)=127.0.0.1:\(port(Link(place, other)))"]
+            flags += ["--dial-via", "127.0.0.1:\(known)=127.0.0.1:\(port(Link(place, other)))"]
         }
-        return words
+        return flags
     }
 }

@@ -3,18 +3,16 @@ import Foundation
 import NIOCore
 import NIOPosix
 
-/// Stands between the nodes of a cluster and does to their messages what it is told to, for each direction of each
-/// pair.
+/// A TCP proxy that injects faults into the messages between nodes, separately for each direction of each pair.
 ///
-/// Every node is known to the others by an address of this proxy. Who dialled is read from the first bytes of a
-/// connection, or known by its port where each pair has one. The proxy runs on one event loop and leaves client
-/// traffic alone.
+/// Every node advertises an address of this proxy. The sender of a connection is identified from its first bytes, or
+/// from the port if each pair has its own. The proxy runs on one event loop and does not carry client traffic.
 public final class FaultProxy: Sendable {
     private let group: MultiThreadedEventLoopGroup
     private let core: NIOLoopBoundBox<ProxyCore>
     let eventLoop: any EventLoop
 
-    /// - Parameter seed: of the dice that decide which messages are lost.
+    /// - Parameter seed: The seed for the random choice of which messages are affected.
     public init(dialect: PeerDialect, seed: UInt64) {
         group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         let loop = group.next()
@@ -23,8 +21,8 @@ public final class FaultProxy: Sendable {
             ProxyCore(dialect: dialect, dice: Dice(seed: seed, stream: "proxy"), loop: loop), eventLoop: loop)
     }
 
-    /// Takes connections for the node at `place` and leads them to where it really listens.
-    /// - Parameter sender: the one node that dials this port, if it is for a pair.
+    /// Accepts connections for the node at `nodeIndex` and forwards them to `target`, where the node actually listens.
+    /// - Parameter sender: The only node that connects to this port, if the port is dedicated to one pair.
     public func listen(for place: Int, from sender: Int? = nil, port: Int, target: Endpoint) async throws(HarnessError)
     {
         let core = core
@@ -47,36 +45,37 @@ public final class FaultProxy: Sendable {
         await run { $0.listeners.append(channel) }
     }
 
-    /// Replaces the rules of the named links; the others stay.
+    /// Replaces the rules of the given links and leaves the other links unchanged.
     public func set(_ rules: [Link: LinkRule]) async { await run { $0.set(rules) } }
 
     func set(_ links: Set<Link>, _ rule: LinkRule) async {
         await set(Dictionary(uniqueKeysWithValues: links.map { ($0, rule) }))
     }
 
-    /// Heals these links by ending their connections: what was still on its way, and would come late, is lost. Nodes dial
-    /// anew at once.
+    /// Heals the links by resetting their connections, which discards delayed messages. The nodes reconnect
+    /// immediately.
     func renew(_ links: Set<Link>) async {
         await set(links, LinkRule(cut: .reset))
         await set(links, .open)
     }
 
-    /// Harm done so far on these links.
+    /// Returns the number of messages and connections that faults have affected on these links so far.
     func disturbed(on links: Set<Link>) async -> Int {
         let counters = await counters()
         return links.reduce(0) { $0 + (counters[$1]?.disturbed ?? 0) }
     }
 
+    /// Removes the faults from all links.
     public func healAll() async { await run { $0.set($0.rules.mapValues { _ in .open }) } }
 
     public func counters() async -> [Link: LinkCounters] { await run { $0.counters } }
 
-    /// What the messages themselves proved wrong: two leaders of one term, a term that went back.
+    /// Returns the Raft violations seen on the wire: two leaders in one term, or a term that decreased.
     public func violations() async -> [String] { await run { $0.wire.violations } }
 
     public func stop() async {
         await run { $0.stop() }
-        // Nothing is left that could fail to end.
+        // A shutdown error does not matter, because all channels are already closed.
         try? await group.shutdownGracefully()
     }
 
@@ -88,7 +87,7 @@ public final class FaultProxy: Sendable {
     }
 }
 
-/// The state behind the proxy. Lives on one event loop.
+/// The state of `FaultProxy`, confined to its event loop.
 final class ProxyCore {
     let dialect: PeerDialect
     let loop: any EventLoop
@@ -108,7 +107,8 @@ final class ProxyCore {
 
     func rule(_ link: Link) -> LinkRule {
         let rule = rules[link] ?? .open
-        // A stream without messages cannot lose some of its bytes and go on; one direction of it is never alone either.
+        // A stream without message boundaries cannot lose bytes and continue, so any cut holds or resets both
+        // directions.
         guard !dialect.hasMessages else { return rule }
         let back = rules[Link(link.to, link.from)] ?? .open
         if rule.cut == .reset || back.cut == .reset { return LinkRule(cut: .reset) }

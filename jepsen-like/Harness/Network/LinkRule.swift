@@ -1,42 +1,41 @@
-/// What becomes of the messages from one node to another, and what did.
-///
-/// A rule of the fault proxy applies to one direction of a pair.
+/// The faults that the proxy applies to messages in one direction between two nodes.
 public struct LinkRule: Hashable, Sendable {
+    /// The way in which a link is cut, if it is.
     public enum Cut: String, Sendable {
         case open
-        /// Messages vanish; the connection stays.
+        /// Messages are dropped, but the connection stays open.
         case drop
-        /// Nothing is passed on any more: messages wait, and come late when the link is back.
+        /// Messages are held and delivered when the link heals.
         case hold
-        /// Connections are reset, and new ones as soon as they say who they are.
+        /// Existing connections are reset, and new ones are reset as soon as their sender is identified.
         case reset
-        /// The receiver loses its connections. The sender keeps them, and what it sends vanishes; when the link is back
-        /// it loses them too.
+        /// The receiver's connections are closed. The sender's stay open, with all data dropped, until the link heals
+        /// and closes them too.
         case halfOpen = "half-open"
     }
     public var cut = Cut.open
-    /// Added to every message, in milliseconds.
+    /// The range of the delay that is added to every message.
     public var delayMilliseconds: ClosedRange<Int> = 0...0
-    /// Of a thousand messages.
+    /// The number of messages dropped per thousand.
     public var lossPerMille = 0
     public var duplicatesPerMille = 0
-    /// Held back until the next one has passed.
+    /// The number of messages per thousand that are held back until the next message has passed.
     public var reorderedPerMille = 0
-    /// One bit is turned; the receiver has to notice.
+    /// The number of messages per thousand that get one bit flipped, which the receiver must detect.
     public var corruptedPerMille = 0
 
     public init(cut: Cut = .open) { self.cut = cut }
     public static let open = LinkRule()
     public var isOpen: Bool { self == .open }
 
-    /// Every message comes so much later, and none overtakes another.
+    /// Returns a rule that delays every message without reordering any.
     static func late(_ milliseconds: ClosedRange<Int>) -> LinkRule {
         var rule = LinkRule()
         rule.delayMilliseconds = milliseconds
         return rule
     }
 
-    /// A line that loses, delays, doubles and reorders a little of everything.
+    /// A link that delays every message slightly and drops, duplicates or reorders a few percent of them.
     public static let poor: LinkRule = {
         var rule = LinkRule()
         rule.delayMilliseconds = 5...60
@@ -47,23 +46,24 @@ public struct LinkRule: Hashable, Sendable {
     }()
 }
 
+/// Counts what the proxy did to the messages and connections of one link.
 public struct LinkCounters: Hashable, Sendable {
     public var forwarded = 0
     public var dropped = 0
     public var held = 0
     public var resets = 0
-    /// Connections of which only the sender's end was left.
+    /// The number of connections that were left open on the sender's side only.
     public var halfOpened = 0
     public var delayed = 0
     public var duplicated = 0
     public var reordered = 0
     public var corrupted = 0
 
-    /// How much harm was done: what a fault shows as evidence.
+    /// The total number of affected messages and connections, which a nemesis reports as evidence.
     public var disturbed: Int { dropped + held + resets + halfOpened + delayed + duplicated + reordered + corrupted }
 }
 
-/// From one node to another, by their places in the cluster.
+/// A one-way link between two nodes, which are identified by their indices.
 public struct Link: Hashable, Sendable {
     public var from: Int
     public var to: Int
@@ -74,15 +74,15 @@ public struct Link: Hashable, Sendable {
 }
 
 extension Link {
-    /// Both directions of every pair of nodes.
+    /// Returns the links in both directions between every pair of nodes.
     static func all(of count: Int) -> Set<Link> { around(Array(0..<count), of: count) }
 
-    /// Everything from and to these nodes: without it each of them is alone.
+    /// Returns all links from and to these nodes. Cutting them isolates each of the nodes.
     static func around(_ nodes: [Int], of count: Int) -> Set<Link> {
         Set(nodes.flatMap { node in (0..<count).filter { $0 != node }.flatMap { [Link(node, $0), Link($0, node)] } })
     }
 
-    /// Both directions between two sides.
+    /// Returns the links in both directions between two groups of nodes.
     static func between(_ left: [Int], _ right: [Int]) -> Set<Link> {
         Set(left.flatMap { a in right.flatMap { b in [Link(a, b), Link(b, a)] } })
     }

@@ -1,18 +1,17 @@
 import ClusterTools
-/// A network of its own for every node, where root allows it: a namespace with one address, joined by a bridge, cut by
-/// packet filters. It disturbs what a proxy cannot: the kernel's own connections.
-///
-/// Only the namespaces and the bridge made here are changed, never the machine's own network.
 import Foundation
 
+/// Gives every node its own network namespace with one address, joined by a bridge and partitioned by packet filters.
+///
+/// This requires root. Unlike the proxy, it disrupts the kernel's own connections between the nodes. Only the
+/// namespaces and the bridge created here are changed, never the host's existing network.
 public struct NetworkNamespaces: Sendable {
-    /// Runs a command of the system.
-    /// - Returns: what it printed.
+    /// Runs a system command and returns its output.
     typealias Runner = @Sendable ([String]) async throws(HarnessError) -> String
 
     public let prefix: String
     public let count: Int
-    /// Second and third byte of the addresses.
+    /// The first three bytes of the nodes' addresses.
     private let subnet: String
     private let command: Runner
 
@@ -20,13 +19,13 @@ public struct NetworkNamespaces: Sendable {
         try await SystemCommand.run(words)
     }
 
-    /// Why this machine cannot have them; nil when it can.
+    /// Returns the reason why this machine cannot use network namespaces, or nil if it can.
     public static func problem() async -> String? {
         guard getuid() == 0 else { return "network namespaces need root" }
         return await problem(system)
     }
 
-    /// The same, for root.
+    /// Checks the prerequisites other than being root.
     static func problem(_ command: Runner) async -> String? {
         for (tool, version) in [("ip", "-V"), ("nft", "-v")] where await !succeeds([tool, version], command) {
             return "\(tool) is not installed (Debian packages iproute2 and nftables)"
@@ -40,8 +39,8 @@ public struct NetworkNamespaces: Sendable {
         return hasFilter ? nil : "this kernel has no packet filter inside namespaces"
     }
 
-    /// Makes a namespace for each node.
-    /// - Throws: when something is refused; what was made until then is removed again.
+    /// Creates a namespace for each node.
+    /// - Throws: If a command fails. Everything created up to that point is removed.
     public init(count: Int, guardian: Guardian) async throws(HarnessError) {
         try await self.init(count: count, guardian: guardian, command: Self.system)
     }
@@ -54,14 +53,14 @@ public struct NetworkNamespaces: Sendable {
         do throws(HarnessError) {
             try await make(guardian)
         } catch {
-            // Nobody else gets to know them, so nobody else could remove them.
+            // The caller never gets this value, so it could not remove the namespaces itself.
             await remove()
             throw error
         }
     }
 
     private func make(_ guardian: Guardian) async throws(HarnessError) {
-        // The bridge lives in a namespace too, so that removing the namespaces removes everything.
+        // The bridge is in a namespace too, so that removing the namespaces removes everything.
         for name in [hub] + (0..<count).map(name) {
             try guardian.watch(namespace: name)
             try await run(["ip", "netns", "add", name])
@@ -72,7 +71,7 @@ public struct NetworkNamespaces: Sendable {
         for place in 0..<count {
             try await connect(name(place), interface: "v\(place)", address: address(of: place))
         }
-        // The harness itself reaches the nodes through one more pair of interfaces, in the namespace that it runs in.
+        // The harness reaches the nodes from its own namespace through one more veth pair.
         let own = "\(prefix)h"
         try await run(["ip", "link", "add", own, "type", "veth", "peer", "name", "harness", "netns", hub])
         try await run(["ip", "addr", "add", "\(subnet).254/24", "dev", own])
@@ -91,7 +90,7 @@ public struct NetworkNamespaces: Sendable {
     private func name(_ place: Int) -> String { "\(prefix)-n\(place + 1)" }
     public func address(of place: Int) -> String { "\(subnet).\(place + 1)" }
 
-    /// The same command, begun in the namespace of a node; its process id stays the same.
+    /// Wraps a launch so that it runs in the node's namespace. `ip netns exec` keeps the process id.
     func inside(_ place: Int, _ launch: NodeProcess.Launch) -> NodeProcess.Launch {
         var launch = launch
         launch.arguments = ["netns", "exec", name(place), launch.executable] + launch.arguments
@@ -99,7 +98,7 @@ public struct NetworkNamespaces: Sendable {
         return launch
     }
 
-    /// Drops what comes over exactly these links.
+    /// Drops the packets on exactly these links, and heals all others.
     public func cut(_ links: Set<Link>) async throws(HarnessError) {
         for place in 0..<count {
             var rules = "flush chain inet chaos input"
@@ -110,18 +109,19 @@ public struct NetworkNamespaces: Sendable {
         }
     }
 
-    /// Packets that were dropped on their way to the node since its rules were last set.
+    /// Returns the number of packets to this node that were dropped since its rules were last set.
     public func droppedPackets(at place: Int) async throws(HarnessError) -> Int {
         let text = try await run(["ip", "netns", "exec", name(place), "nft", "list", "chain", "inet", "chaos", "input"])
         return text.split(separator: "\n").reduce(0) { sum, line in
             let words = line.split(separator: " ")
-            guard let place = words.firstIndex(of: "packets"), place + 1 < words.count else { return sum }
-            return sum + (Int(words[place + 1]) ?? 0)
+            guard let position = words.firstIndex(of: "packets"), position + 1 < words.count else { return sum }
+            return sum + (Int(words[position + 1]) ?? 0)
         }
     }
 
+    /// Deletes the namespaces and the harness's interface, ignoring errors.
     public func remove() async {
-        // After a set-up that failed some of it was never there.
+        // After a failed setup, some of these were never created.
         for name in (0..<count).map(name) + [hub] { _ = await Self.succeeds(["ip", "netns", "del", name], command) }
         _ = await Self.succeeds(["ip", "link", "del", "\(prefix)h"], command)
     }
@@ -141,13 +141,13 @@ public struct NetworkNamespaces: Sendable {
     }
 
     @discardableResult
-    private func run(_ words: [String]) async throws(HarnessError) -> String {
-        try await command(words)
+    private func run(_ arguments: [String]) async throws(HarnessError) -> String {
+        try await command(arguments)
     }
 
-    private static func succeeds(_ words: [String], _ command: Runner) async -> Bool {
+    private static func succeeds(_ arguments: [String], _ command: Runner) async -> Bool {
         do throws(HarnessError) {
-            _ = try await command(words)
+            _ = try await command(arguments)
             return true
         } catch {
             return false

@@ -1,44 +1,47 @@
 import NIOCore
 
-/// How the connections between the nodes of one database look from outside: who dials whom, and where a message ends.
+/// Describes a database's peer protocol to the proxy: how to identify the sender and where a message ends.
 ///
-/// The first bytes of a connection must be enough to identify the pair.
+/// Unless each pair of nodes has its own port, the first bytes of a connection must identify the sender.
 public enum PeerDialect: Sendable {
-    /// Frames of length, checksum and body; the first body says where the dialler is reached (docs/wire-format.md),
-    /// which is a port of the proxy. The map leads from ports to places. Ids would not do: a node that was replaced
-    /// has a new one.
+    /// Frames of length, checksum and body. The first frame contains the sender's advertised address
+    /// (docs/wire-format.md), which is a port of the proxy. `nodesByPort` maps these ports to node indices. Node ids
+    /// would not work, because a replaced node gets a new one.
     case mneme(places: [Int: Int])
-    /// Records of TLS, passed on unread. They do not say who sent them, so every pair of nodes needs a port of its own.
+    /// TLS records, which are forwarded unread. They do not identify the sender, so every pair of nodes needs its own
+    /// port.
     case tls
-    /// HTTP/1.1 whose head names the sender in `X-Server-From`; its bytes are passed on as they come. The map leads
-    /// from member ids to places.
+    /// HTTP/1.1 with the sender in the `X-Server-From` header. Bytes are forwarded as they arrive. `members` maps
+    /// member ids to node indices.
     case etcd(members: @Sendable (String) -> Int?)
 
     enum Identity: Equatable {
         case unknownYet
         case from(Int)
-        /// None of the nodes, such as a stranger who dialled the port.
+        /// The sender is not a node of the cluster.
         case stranger
     }
 
-    /// - Parameter bytes: everything the dialler sent so far.
+    /// Identifies the sender of a connection.
+    /// - Parameter bytes: Everything that the sender has sent so far.
     func identity(_ bytes: ByteBuffer) -> Identity {
         switch self {
-        case .mneme(let places): Self.mnemeIdentity(bytes, places)
+        case .mneme(let nodesByPort): Self.mnemeIdentity(bytes, nodesByPort)
         case .tls: .stranger
         case .etcd(let members): Self.etcdIdentity(bytes, members)
         }
     }
 
-    private static func mnemeIdentity(_ bytes: ByteBuffer, _ places: [Int: Int]) -> Identity {
+    private static func mnemeIdentity(_ bytes: ByteBuffer, _ nodesByPort: [Int: Int]) -> Identity {
         let body = bytes.readerIndex + 8
-        // Type 1, magic 8, versions 4, cluster 16, nodes 16, incarnation 8: then the length of the address.
+        // The address length follows these fields, in bytes: type 1, magic 8, versions 4, cluster 16, nodes 16,
+        // incarnation 8.
         guard let length = bytes.getInteger(at: body + 53, endianness: .little, as: UInt16.self) else {
             return .unknownYet
         }
         guard bytes.getInteger(at: body, as: UInt8.self) == 0xF0, length <= 300 else { return .stranger }
         guard let address = bytes.getString(at: body + 55, length: Int(length)) else { return .unknownYet }
-        guard let port = address.split(separator: ":").last.flatMap({ Int($0) }), let place = places[port] else {
+        guard let port = address.split(separator: ":").last.flatMap({ Int($0) }), let place = nodesByPort[port] else {
             return .stranger
         }
         return .from(place)
@@ -57,8 +60,8 @@ public enum PeerDialect: Sendable {
         return .stranger
     }
 
-    /// Length of the first whole message of `bytes`; nil when it is not complete yet. Without messages to be told
-    /// apart, whatever there is is one.
+    /// Returns the length of the first message in `bytes`, or nil if it is incomplete. If the protocol has no message
+    /// boundaries, all available bytes count as one message.
     func messageBytes(_ bytes: ByteBuffer) -> Int? {
         switch self {
         case .etcd: return bytes.readableBytes > 0 ? bytes.readableBytes : nil
@@ -74,20 +77,20 @@ public enum PeerDialect: Sendable {
         }
     }
 
-    /// Whether single messages can be lost, doubled or moved.
+    /// Whether individual messages can be dropped, duplicated or reordered.
     var hasMessages: Bool {
         if case .etcd = self { return false }
         return true
     }
 
-    /// What a rule's "per mille" is counted against. A record of TLS that is lost, doubled or moved ends its connection,
-    /// so at the full rate a poor link would be no link at all.
+    /// The denominator of a rule's per-mille rates. It is ten times larger for TLS, where a dropped, duplicated or
+    /// reordered record closes the connection, so the full rate would make a flaky link unusable.
     var mille: Int {
         if case .tls = self { return 10_000 }
         return 1_000
     }
 
-    /// Whether types and terms can be read from the messages.
+    /// Whether the proxy can read message types and terms.
     var isReadable: Bool {
         if case .mneme = self { return true }
         return false

@@ -2,9 +2,9 @@ import Client
 import NIOCore
 import NIOPosix
 
-/// One connection through the proxy: from a node that dialled to the node it wants.
+/// One proxied connection from a sending node to its target.
 ///
-/// When one side closes, so does the other, unless a rule wants the connection half-open.
+/// When one side closes, the proxy closes the other, unless a rule makes the connection half-open.
 final class ProxyConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
@@ -12,23 +12,24 @@ final class ProxyConnection: ChannelInboundHandler {
     private let core: ProxyCore
     private let target: Endpoint
     private let to: Int
-    /// Who dialled, if the port tells.
+    /// The sending node, if the port identifies it.
     private let sender: Int?
-    /// The sender of a connection that did not name one.
+    /// The placeholder node index for a connection whose sender is not known.
     private static let nobody = -1
     private var link: Link?
-    /// How a connection without a known sender began: the name in it may become known later.
+    /// The first bytes of a connection with an unknown sender, kept because the member id in them may be recognized
+    /// later.
     private var opening: ByteBuffer?
     private var front: (any Channel)?
     private var back: (any Channel)?
     private var received = ByteBuffer()
     private var isConnecting = false
     private var isReading = true
-    /// Only the dialler still has this connection.
+    /// Whether the connection is open on the sender's side only.
     private var isHalfOpen = false
-    /// Kept back until the next message has passed.
+    /// A message that is held back until the next one has passed, to reorder the two.
     private var overtaken: ByteBuffer?
-    /// When the last delayed message leaves; later ones must not come before it.
+    /// The time at which the last delayed message is sent. Later messages must not overtake it.
     private var lastDeparture = NIODeadline.now()
     private var terms = WireWatch.Connection()
 
@@ -64,7 +65,7 @@ final class ProxyConnection: ChannelInboundHandler {
         overtaken = nil
     }
 
-    // MARK: rules
+    // MARK: Rules
 
     func ruleChanged() {
         if let bytes = opening, case .from(let from) = core.dialect.identity(bytes) {
@@ -77,7 +78,7 @@ final class ProxyConnection: ChannelInboundHandler {
             core.counters[link, default: LinkCounters()].resets += 1
             return end()
         }
-        // The dialled node knows nothing of it any more, so it cannot go on.
+        // A half-open connection cannot resume, because the target has already lost its side.
         if isHalfOpen, rule.cut != .halfOpen { return end() }
         advance()
     }
@@ -90,30 +91,30 @@ final class ProxyConnection: ChannelInboundHandler {
         back = nil
     }
 
-    /// The dialled node's end is closed, or could not be opened.
+    /// Called when the connection to the target closes or cannot be opened.
     fileprivate func targetEnded() {
         if !isHalfOpen { end() }
     }
 
-    /// More than this is left in the kernel, where the sender notices it.
+    /// The limit of held data. Beyond it the proxy stops reading, so that the sender sees backpressure.
     private static let heldBytesMax = 4 << 20
 
     private func read(_ wanted: Bool) {
         guard wanted != isReading else { return }
         isReading = wanted
-        // A setting of a live channel fails only when the channel is closing.
+        // Setting an option fails only if the channel is closing.
         front?.setOption(.autoRead, value: wanted).whenComplete { _ in }
         if wanted { front?.read() }
     }
 
-    // MARK: messages
+    // MARK: Messages
 
     private func advance() {
         if link == nil {
             switch sender.map(PeerDialect.Identity.from) ?? core.dialect.identity(received) {
             case .unknownYet: return
             case .stranger:
-                // Other databases have connections without a sender, such as questions for a version; nobody cuts those.
+                // Other databases also open connections without a sender, such as version queries. Those are never cut.
                 guard !core.dialect.hasMessages else { return end() }
                 link = Link(Self.nobody, to)
                 opening = received
@@ -140,18 +141,18 @@ final class ProxyConnection: ChannelInboundHandler {
     private func connect() {
         guard !isConnecting else { return }
         isConnecting = true
-        let answers = NIOLoopBound(self, eventLoop: core.loop)
+        let bound = NIOLoopBound(self, eventLoop: core.loop)
         ClientBootstrap(group: core.loop)
             .channelOption(.tcpOption(.tcp_nodelay), value: 1)
             .connectTimeout(.seconds(1))
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    try channel.pipeline.syncOperations.addHandler(ProxyAnswers(connection: answers.value))
+                    try channel.pipeline.syncOperations.addHandler(ProxyAnswers(connection: bound.value))
                 }
             }
             .connect(host: target.host, port: target.port)
             .whenComplete { result in
-                let connection = answers.value
+                let connection = bound.value
                 switch result {
                 case .failure: connection.targetEnded()
                 case .success(let channel):
@@ -168,7 +169,8 @@ final class ProxyConnection: ChannelInboundHandler {
         if core.dialect.isReadable { core.wire.see(message, on: &terms) }
         var counters = core.counters[link] ?? LinkCounters()
         defer { core.counters[link] = counters }
-        // The first message says who dials; without it there is no connection to disturb.
+        // The hello message identifies the sender. It is exempt from random faults, or no connection would be left to
+        // disrupt.
         let isHello = core.dialect.isReadable && message.getInteger(at: message.readerIndex + 8, as: UInt8.self) == 0xF0
         if rule.cut == .drop || isHalfOpen || !isHello && core.dice.chance(rule.lossPerMille, of: core.dialect.mille) {
             counters.dropped += 1
@@ -178,8 +180,8 @@ final class ProxyConnection: ChannelInboundHandler {
         if core.dialect.hasMessages, !isHello {
             if core.dice.chance(rule.corruptedPerMille, of: 1_000) {
                 counters.corrupted += 1
-                let place = min(message.readerIndex + 8, message.writerIndex - 1)
-                message.setInteger((message.getInteger(at: place, as: UInt8.self) ?? 0) ^ 0x10, at: place)
+                let offset = min(message.readerIndex + 8, message.writerIndex - 1)
+                message.setInteger((message.getInteger(at: offset, as: UInt8.self) ?? 0) ^ 0x10, at: offset)
             }
             if overtaken == nil, core.dice.chance(rule.reorderedPerMille, of: core.dialect.mille) {
                 counters.reordered += 1
@@ -212,11 +214,11 @@ final class ProxyConnection: ChannelInboundHandler {
         }
     }
 
-    /// What the dialled node answers; it goes back as it is.
+    /// Forwards the target's response to the sender unchanged.
     fileprivate func answered(_ bytes: ByteBuffer) { front?.writeAndFlush(bytes, promise: nil) }
 }
 
-/// The other side of a connection.
+/// Handles the connection to the target node and relays its responses.
 private final class ProxyAnswers: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     private let connection: ProxyConnection

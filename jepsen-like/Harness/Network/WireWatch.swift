@@ -1,18 +1,18 @@
 import NIOCore
 
-/// Reads along on the wire and checks what no client can see: one leader for each term, and terms that never go back.
+/// Checks two Raft invariants on the wire that clients cannot see: each term has at most one leader, and terms never
+/// decrease.
 ///
-/// Only the fixed first bytes of a message are decoded (docs/wire-format.md), so that the proxy works with builds that
-/// it does not know.
+/// Only the fixed header of a message is decoded (docs/wire-format.md), so that the proxy also works with other builds.
 struct WireWatch {
-    /// What one connection has shown so far. Its dialler is one process, which sends in order.
+    /// The state of one connection. Its sender is a single process that sends in order, so its terms must not decrease.
     struct Connection {
         var highestTerm: UInt64 = 0
     }
     private static let violationsMax = 20
     private static let appendType: UInt8 = 5
     private static let heartbeatType: UInt8 = 7
-    /// They name a term that their sender has not entered.
+    /// Pre-vote messages are exempt from the term check, because they carry a term that their sender has not entered.
     private static let preVoteTypes: ClosedRange<UInt8> = 1...2
     private static let lastType: UInt8 = 16
 

@@ -1,14 +1,16 @@
 import Foundation
 
-/// A named pipe that is full and that nobody reads, as behind a log collector that hangs.
+/// A named pipe that is full and is never read, which simulates a hung log collector.
 public final class FullPipe: Sendable {
     public let path: String
     private let descriptor: Int32
 
+    /// Creates the pipe and fills it. The pipe is removed when this object is released.
     public init(path: String) throws(HarnessError) {
-        // Being a reader itself, it lets writers open the pipe without waiting (fifo(7)).
+        // Opening with O_RDWR makes this process a reader, so that writers can open the pipe without blocking
+        // (fifo(7)).
         let descriptor = mkfifo(path, 0o600) == 0 ? open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC) : -1
-        guard descriptor >= 0 else { throw HarnessError("cannot make the pipe \(path): errno \(errno)") }
+        guard descriptor >= 0 else { throw HarnessError("cannot create the pipe \(path): errno \(errno)") }
         self.path = path
         self.descriptor = descriptor
         let page = [UInt8](repeating: 0x0a, count: 4_096)
@@ -20,6 +22,6 @@ public final class FullPipe: Sendable {
         unlink(path)
     }
 
-    /// Whether not even one byte fits.
+    /// Whether a write of a single byte would block.
     public var isFull: Bool { write(descriptor, "\n", 1) < 0 && errno == EAGAIN }
 }

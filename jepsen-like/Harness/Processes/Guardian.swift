@@ -1,14 +1,14 @@
 import Foundation
 import Synchronization
 
-/// Cleans up behind a harness that cannot do it any more because it was killed itself.
+/// Cleans up after a run if the harness itself is killed.
 ///
-/// A shell waits for the end of this process, which closes a pipe, and then ends every process group and removes
-/// every network namespace and directory that is still written down. In an orderly end there is nothing left for it.
-/// The shell's list must name only what this run created.
+/// A background shell waits on a pipe that closes when this process exits. It then kills every process group and
+/// removes every network namespace in a list file, and deletes the data directory. After a normal shutdown it has
+/// nothing to do. The list must contain only resources that this run created.
 public final class Guardian: Sendable {
     private struct State {
-        /// Process groups by the name of their node: the last one of each, so that no number stays that others may get.
+        /// The latest process group of each node. Older ones are dropped, because the system may reuse their ids.
         var groups: [String: Int32] = [:]
         var namespaces: Set<String> = []
     }
@@ -18,12 +18,13 @@ public final class Guardian: Sendable {
     private let shell = Process()
     private let state = Mutex(State())
 
-    /// - Parameter directory: removed with everything else when this process dies; empty keeps it.
+    /// Starts the cleanup shell.
+    /// - Parameter directory: The directory to delete if this process dies, or an empty string to delete none.
     public init(listPath: String, removing directory: String) throws(HarnessError) {
         path = listPath
         self.directory = directory
         shell.executableURL = URL(fileURLWithPath: "/bin/sh")
-        // `read` ends when the last writer of the pipe is gone. Children must not inherit it, and do not.
+        // `read` returns when the pipe's last writer closes it, so child processes must not inherit the pipe.
         shell.arguments = [
             "-c",
             """
@@ -46,22 +47,24 @@ public final class Guardian: Sendable {
         shell.standardError = FileHandle.nullDevice
         try write()
         do { try shell.run() } catch { throw HarnessError("cannot start the clean-up shell: \(error)") }
-        // Foundation closes its own end for reading; ours for writing must not leak into the nodes.
+        // Foundation closes the read end itself. The write end must not leak into the node processes.
         _ = fcntl(pipe.fileHandleForWriting.fileDescriptor, F_SETFD, FD_CLOEXEC)
     }
 
+    /// Registers a node's process group to be killed, replacing the node's previous group.
     public func watch(group: Int32, of node: String) throws(HarnessError) {
         state.withLock { $0.groups[node] = group }
         try write()
     }
+    /// Registers a network namespace to be removed.
     public func watch(namespace: String) throws(HarnessError) {
         state.withLock { _ = $0.namespaces.insert(namespace) }
         try write()
     }
 
-    /// Everything is cleaned up already.
+    /// Makes the shell exit without cleaning up, once the harness has cleaned up itself.
     public func dismiss() {
-        // The shell may be gone, then there is nobody to tell.
+        // The write fails only if the shell has already exited.
         try? pipe.fileHandleForWriting.write(contentsOf: Data("done\n".utf8))
         shell.waitUntilExit()
         unlink(path)

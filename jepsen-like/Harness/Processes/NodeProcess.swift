@@ -1,17 +1,19 @@
 import ClusterTools
-/// One node of the database under test, as a process that can be ended, stopped and started again.
-///
-/// It remembers which exits the harness caused, and signals only a child that it started.
 import Foundation
 import Posix
 import Synchronization
 
+/// One node of the database under test, as a process that can be killed, paused and restarted.
+///
+/// It tracks which exits the harness caused, and sends signals only to a child that it started.
 public final class NodeProcess: Sendable {
+    /// The command line and environment with which a node is started.
     public struct Launch: Sendable {
         public var executable: String
         public var arguments: [String]
         public var environment: [String: String]
-        /// It was told to end itself by signal 9 somewhere, which is no crash then.
+        /// Whether the process is expected to kill itself with SIGKILL at a failpoint, which then does not count as a
+        /// crash.
         public var killsItself = false
         public init(executable: String, arguments: [String], environment: [String: String] = [:]) {
             self.executable = executable
@@ -22,9 +24,9 @@ public final class NodeProcess: Sendable {
     private struct State {
         var child: ChildProcess?
         var isPaused = false
-        /// The present child may end by itself. A crash is never expected.
+        /// Whether the current process is allowed to exit by itself. A crash is never allowed.
         var endIsExpected = false
-        /// What the present child was sent, so that dying of it is no crash.
+        /// The signals sent to the current process. Dying of one of them is not a crash.
         var signals: Set<Int32> = []
         var unexpectedEnds: [String] = []
         var nextOutputPath: String?
@@ -45,18 +47,21 @@ public final class NodeProcess: Sendable {
         state.withLock { state in state.child.flatMap { $0.exit == nil ? $0.processID : nil } }
     }
 
-    /// How the last process ended; nil while it runs, and once somebody has asked for `unexpectedEnds`.
+    /// The exit status of the last process. It is nil while the process runs, and after `unexpectedExits` has been
+    /// read.
     public var exit: ChildExit? { state.withLock { $0.child?.exit } }
 
-    /// Ends that nobody asked for: a crash, an assertion, a node that gave up.
+    /// Descriptions of the exits that the harness did not cause or allow, such as crashes, failed assertions and fatal
+    /// errors.
     public var unexpectedEnds: [String] {
         noteEnd()
         return state.withLock { $0.unexpectedEnds }
     }
 
-    /// The next process, and only that one, writes there instead of to the log.
+    /// Redirects the output of the next process only, from the log file to this path.
     func divertNextOutput(to path: String) { state.withLock { $0.nextOutputPath = path } }
 
+    /// Starts the process, unless it is already running.
     public func start(_ launch: Launch) throws(HarnessError) {
         guard !isRunning else { return }
         noteEnd()
@@ -74,20 +79,20 @@ public final class NodeProcess: Sendable {
         }
     }
 
-    /// kill -9, and wait until it is gone.
-    /// - Returns: whether there was a process to kill.
+    /// Sends SIGKILL and waits for the process to exit.
+    /// - Returns: Whether there was a process to kill.
     @discardableResult
     public func kill() async throws(HarnessError) -> Bool {
         guard let child = expectEnd(of: SIGKILL) else { return false }
         child.send(SIGKILL)
         guard await child.exited(within: .seconds(10)) != nil else {
-            throw HarnessError("\(name) did not die of signal 9 within 10 s")
+            throw HarnessError("\(name) did not exit within 10 s of SIGKILL")
         }
         return true
     }
 
-    /// SIGTERM, and wait.
-    /// - Returns: how it ended; nil when there was no process.
+    /// Sends SIGTERM and waits for the process to exit. If it exceeds the limit, kills it and throws a finding.
+    /// - Returns: The exit status, or nil if no process was running.
     public func stop(within limit: Duration = .seconds(20)) async throws(HarnessError) -> ChildExit? {
         guard let child = expectEnd(of: SIGTERM) else { return nil }
         child.send(SIGCONT)
@@ -99,9 +104,9 @@ public final class NodeProcess: Sendable {
         throw HarnessError("\(name) did not end within \(limit) of being asked to", isFinding: true)
     }
 
-    /// A node that is allowed to end by itself, such as one that leaves the cluster or whose disk was damaged.
+    /// Allows the node to exit by itself, for example because it is being removed or its disk was damaged.
     public func expectItsEnd() { state.withLock { $0.endIsExpected = true } }
-    /// It stays after all. That it ended until now is forgiven.
+    /// Requires the node to keep running again. An exit before this call is still not reported.
     public func expectItToRun() {
         noteEnd()
         state.withLock { $0.endIsExpected = false }
@@ -110,16 +115,16 @@ public final class NodeProcess: Sendable {
     public func pause() -> Bool { signal(SIGSTOP, paused: true) }
     public func resume() -> Bool { signal(SIGCONT, paused: false) }
 
-    /// The letter of the process state: `T` for a stopped one; nil where there is none.
+    /// The process state letter from /proc, such as `T` for stopped, or nil if there is no process.
     public var systemState: Character? {
         guard let processID, let text = FileManager.default.contents(atPath: "/proc/\(processID)/stat") else {
             return nil
         }
-        // The name in parentheses may hold anything, spaces too.
+        // The command name in parentheses can contain any character, including spaces.
         return String(decoding: text, as: UTF8.self).split(separator: ")").last?.dropFirst().first
     }
 
-    /// Without waiting, for signal handlers and error paths.
+    /// Sends SIGKILL without waiting, for signal handlers and error paths.
     public func killAtOnce() { expectEnd(of: SIGKILL)?.send(SIGKILL) }
 
     private func signal(_ number: Int32, paused: Bool) -> Bool {
@@ -140,7 +145,7 @@ public final class NodeProcess: Sendable {
         }
     }
 
-    /// Looks whether the child ended behind our back.
+    /// Checks whether the process has exited, and records the exit if it was unexpected.
     private func noteEnd() {
         state.withLock { state in
             guard let exit = state.child?.exit else { return }

@@ -2,9 +2,9 @@ import Foundation
 import PowerLoss
 import ShimState
 
-/// The preload libraries that stand between a node and the system, and their state for each node.
+/// Controls the preload libraries that inject disk and clock faults into the nodes.
 ///
-/// Do not use them for programs without a dynamic C library, which would run on as if nothing were wrong.
+/// Do not use them with statically linked programs, which would silently run without any faults.
 public struct Shims: Sendable {
     private let diskLibrary: String
     private let clockLibrary: String
@@ -12,17 +12,17 @@ public struct Shims: Sendable {
     private let isLoaded: Bool
 
     /// - Parameters:
-    ///   - libraries: the directory with both libraries, which is that of the harness's own executable.
-    ///   - directory: for their state; on the file system of the data.
-    ///   - isLoaded: false leaves them out, to see that it is noticed.
-    /// - Throws: naming the library that is missing.
+    ///   - libraries: The directory that contains both libraries, which is that of the harness executable.
+    ///   - directory: The directory for the shims' state. It must be on the same file system as the nodes' data.
+    ///   - isLoaded: Pass false to skip preloading, which tests that the harness notices.
+    /// - Throws: If a library is missing.
     public init(libraries: String, directory: String, isLoaded: Bool = true) throws(HarnessError) {
         self.isLoaded = isLoaded
         diskLibrary = "\(libraries)/libDiskShim.so"
         clockLibrary = "\(libraries)/libClockShim.so"
         self.directory = directory
         for library in [diskLibrary, clockLibrary] where !FileManager.default.fileExists(atPath: library) {
-            throw HarnessError("\(library) is not there: build it with the harness (make chaos does)")
+            throw HarnessError("\(library) does not exist: build it with the harness (make chaos does this)")
         }
         try RunDirectory.make(directory)
     }
@@ -30,7 +30,8 @@ public struct Shims: Sendable {
     func diskState(of place: Int) -> String { "\(directory)/disk-\(place + 1)" }
     func clockState(of place: Int) -> String { "\(directory)/clock-\(place + 1)" }
 
-    /// - Parameter data: the directory that is watched; it has to exist.
+    /// Returns the environment variables that load the shims into a node.
+    /// - Parameter data: The directory whose I/O the disk shim intercepts. It must exist.
     func environment(of place: Int, data: String) throws(HarnessError) -> [String: String] {
         try RunDirectory.make(diskState(of: place))
         guard isLoaded else { return [:] }
@@ -41,30 +42,34 @@ public struct Shims: Sendable {
         ]
     }
 
-    // MARK: disks
+    // MARK: Disks
 
     func setDisk(_ place: Int, _ faults: disk_shim_faults) throws(HarnessError) {
         var faults = faults
         let code = disk_shim_faults_write(diskState(of: place), &faults)
-        guard code == 0 else { throw HarnessError("the disk of node \(place + 1) takes no faults: \(Self.text(code))") }
+        guard code == 0 else {
+            throw HarnessError("cannot set the disk faults of node \(place + 1): \(Self.text(code))")
+        }
     }
 
     func healDisks(_ places: [Int]) {
-        // Called on the way out after an error, which says more than a disk that cannot be reached any more.
+        // This runs while another error is being propagated, and that error is the more useful one.
         for place in places { try? setDisk(place, disk_shim_faults()) }
     }
 
     func diskCounters(_ place: Int) throws(HarnessError) -> disk_shim_counters {
         var counters = disk_shim_counters()
         let code = disk_shim_counters_read(diskState(of: place), &counters)
-        guard code == 0 else { throw HarnessError("the disk of node \(place + 1) does not count: \(Self.text(code))") }
+        guard code == 0 else {
+            throw HarnessError("cannot read the disk counters of node \(place + 1): \(Self.text(code))")
+        }
         return counters
     }
 
-    /// Takes away what a killed node had not synced.
+    /// Discards the data that a killed node had not synced.
     /// - Parameters:
-    ///   - data: the directory that was watched.
-    ///   - isTotal: nothing of it survives; otherwise the dice say how much does.
+    ///   - data: The directory whose I/O the disk shim intercepted.
+    ///   - isTotal: Whether all unsynced data is lost. Otherwise a random part of it survives.
     func losePower(
         _ place: Int, data: String, isTotal: Bool = false, _ dice: inout Dice
     ) throws(HarnessError) -> power_loss_report {
@@ -72,16 +77,16 @@ public struct Shims: Sendable {
         let mode = isTotal ? POWER_LOSS_EVERYTHING : dice.pick(modes)
         var options = power_loss_options(mode: mode, seed: dice.next())
         var report = power_loss_report()
-        var words = [CChar](repeating: 0, count: 512)
-        let code = power_loss_apply(diskState(of: place), data, &options, &report, &words, words.count)
+        var message = [CChar](repeating: 0, count: 512)
+        let code = power_loss_apply(diskState(of: place), data, &options, &report, &message, message.count)
         guard code == 0 else {
-            let text = String(decoding: words.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+            let text = String(decoding: message.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
             throw HarnessError("the power loss of node \(place + 1) failed: \(text)")
         }
         return report
     }
 
-    // MARK: clocks
+    // MARK: Clocks
 
     func setClock(_ place: Int, _ setting: clock_shim_setting) throws(HarnessError) {
         var setting = setting

@@ -1,6 +1,7 @@
-/// The rules of docs/rules.md as a program: who sees, who may, how long a memory lives, and what goes with what.
+/// An executable model of docs/rules.md: visibility, permissions, expiry and the relations between memories.
 ///
-/// It shares no code with the product. Each request changes the model and returns the status that a node has to answer.
+/// It shares no code with the product. Each request updates the model and returns the HTTP status that a node must
+/// return.
 struct RulesModel {
     struct Asker {
         var name: String
@@ -30,7 +31,7 @@ struct RulesModel {
     enum Change {
         case content(String)
         case long
-        /// Always earlier than any end that was set before.
+        /// A new expiry, which is always earlier than any that was set before.
         case end(Life)
         case move(String)
     }
@@ -39,12 +40,12 @@ struct RulesModel {
     static let scopes = ["private", "team", "unit", "org", "collective"]
 
     var notes: [String: Note] = [:]
-    /// The value says whether the link is valid.
+    /// Maps each link to whether it is still valid.
     var links: [Link: Bool] = [:]
     var policies: [String: Policy] = [:]
     var registered: Set<String> = []
 
-    // MARK: Who sees
+    // MARK: Visibility
 
     func sees(_ who: Asker, _ note: Note) -> Bool {
         guard let position = who.position, note.scope != "collective", note.namespace != position else { return true }
@@ -52,7 +53,8 @@ struct RulesModel {
         return note.scope != "private" && !root.isEmpty && note.namespace.split(separator: "/").starts(with: root)
     }
 
-    /// What an id reaches. That includes what has expired, until it is collected.
+    /// Returns the memory that the caller can access by id. This includes an expired memory until it is
+    /// garbage-collected.
     func reach(_ id: String, _ who: Asker) -> Note? {
         notes[id].flatMap { $0.place == .live && sees(who, $0) ? $0 : nil }
     }
@@ -69,7 +71,7 @@ struct RulesModel {
         notes.values.first { $0.place == .live && $0.namespace == note.namespace && $0.title == note.title }
     }
 
-    // MARK: Who may
+    // MARK: Permissions
 
     private func may(
         _ who: Asker, _ act: KeyPath<Policy, String>, in namespace: String, owner: String? = nil
@@ -90,22 +92,22 @@ struct RulesModel {
         keeps(who, namespace) || may(who, \.write, in: namespace) == .allow
     }
 
-    /// nil: there is no such memory.
+    /// Returns the policy decision for an action, or nil if the memory does not exist or is not visible.
     func verdict(on action: Action, _ who: Asker) -> Verdict? {
         switch action {
         case .delete(let id): return reach(id, who).map { mayDelete(who, $0) }
         case .promote(let id): return reach(id, who).map { may(who, \.promote, in: $0.namespace, owner: $0.author) }
         case .store(let note):
-            var verdicts = [may(who, \.write, in: note.namespace)]
-            guard let old = namesake(note), old.life != .over else { return verdicts[0] }
-            if old.author != who.name { verdicts.append(sees(who, old) ? mayDelete(who, old) : .deny) }
-            if note.isLong, !old.isLong { verdicts.append(may(who, \.promote, in: old.namespace, owner: old.author)) }
-            if case .set = note.life, note.isLong || old.life != .never { verdicts.append(mayDelete(who, old)) }
-            return verdicts.max()
+            var decisions = [may(who, \.write, in: note.namespace)]
+            guard let old = namesake(note), old.life != .over else { return decisions[0] }
+            if old.author != who.name { decisions.append(sees(who, old) ? mayDelete(who, old) : .deny) }
+            if note.isLong, !old.isLong { decisions.append(may(who, \.promote, in: old.namespace, owner: old.author)) }
+            if case .set = note.life, note.isLong || old.life != .never { decisions.append(mayDelete(who, old)) }
+            return decisions.max()
         }
     }
 
-    /// - Parameter policy: nil clears it.
+    /// - Parameter policy: The new policy, or nil to clear it.
     mutating func setPolicy(_ policy: Policy?, of namespace: String, _ who: Asker) -> Int {
         let acts: [KeyPath<Policy, String>] = [\.write, \.promote, \.delete]
         guard keeps(who, namespace) || acts.allSatisfy({ may(who, $0, in: namespace) == .allow }) else { return 403 }
@@ -115,9 +117,9 @@ struct RulesModel {
         return policy == nil ? 200 : 201
     }
 
-    // MARK: How long, and what goes with what
+    // MARK: Expiry and relations
 
-    /// - Parameter id: the one that the node gave, should the memory be new.
+    /// - Parameter id: The id that the node assigned, used if the memory is new.
     mutating func perform(_ action: Action, id: String) {
         switch action {
         case .delete(let id): erase(id)
@@ -133,7 +135,9 @@ struct RulesModel {
                     new.life = old.life
                 }
                 new.writer = new.author == old.author ? nil : new.author
-                (new.id, new.author, new.isLong) = (old.id, old.author, old.isLong || new.isLong)
+                new.id = old.id
+                new.author = old.author
+                new.isLong = old.isLong || new.isLong
             }
             notes[new.id] = new
         }
@@ -142,28 +146,29 @@ struct RulesModel {
     mutating func update(_ id: String, _ change: Change, _ who: Asker) -> Int {
         guard let old = reach(id, who) else { return 404 }
         var new = old
-        var verdicts = [may(who, \.write, in: old.namespace, owner: old.author)]
-        if old.author != who.name { verdicts.append(mayDelete(who, old)) }
+        var decisions = [may(who, \.write, in: old.namespace, owner: old.author)]
+        if old.author != who.name { decisions.append(mayDelete(who, old)) }
         switch change {
         case .content(let text): (new.content, new.writer) = (text, old.author == who.name ? nil : who.name)
         case .long where !old.isLong:
-            verdicts.append(may(who, \.promote, in: old.namespace, owner: old.author))
-            (new.isLong, new.life) = (true, .never)
+            decisions.append(may(who, \.promote, in: old.namespace, owner: old.author))
+            new.isLong = true
+            new.life = .never
         case .end(let life):
-            if old.life != .over { verdicts.append(mayDelete(who, old)) }
+            if old.life != .over { decisions.append(mayDelete(who, old)) }
             new.life = life
         case .move(let target) where target != old.namespace:
-            verdicts += [keeps(who, old.namespace) ? .allow : mayDelete(who, old), may(who, \.write, in: target)]
+            decisions += [keeps(who, old.namespace) ? .allow : mayDelete(who, old), may(who, \.write, in: target)]
             new.namespace = target
         case .long, .move: break
         }
-        guard verdicts.max() == .allow else { return 403 }
+        guard decisions.max() == .allow else { return 403 }
         guard new.namespace == old.namespace || freeTitle(of: new) else { return 409 }
         notes[id] = new
         return 200
     }
 
-    /// Forgetting is archiving too. One memory that the caller may not delete stops all of it.
+    /// Models both archive and forget. The whole request is denied if the caller may not delete one of the memories.
     mutating func archive(_ chosen: [Note], isDryRun: Bool, _ who: Asker) -> Int {
         guard chosen.allSatisfy({ mayDelete(who, $0) == .allow }) else { return 403 }
         for note in chosen where !isDryRun { notes[note.id]?.place = .archived }
@@ -174,7 +179,9 @@ struct RulesModel {
         guard var note = notes[id], note.place != .live, sees(who, note) else { return 404 }
         guard mayBringIn(who, to: note.namespace) else { return 403 }
         guard freeTitle(of: note) else { return 409 }
-        (note.place, note.isLong, note.life) = (.live, true, .never)
+        note.place = .live
+        note.isLong = true
+        note.life = .never
         notes[id] = note
         return 200
     }
@@ -195,20 +202,22 @@ struct RulesModel {
         guard !ids.contains(namesake(summary)?.id ?? ""), freeTitle(of: summary) else { return 409 }
         _ = archive(sources, isDryRun: false, who)
         var new = summary
-        (new.isLong, new.life, new.tags) = (true, .never, Set(sources.flatMap(\.tags)))
+        new.isLong = true
+        new.life = .never
+        new.tags = Set(sources.flatMap(\.tags))
         new.scope = Self.scopes.first(where: sources.map(\.scope).contains) ?? "private"
         notes[new.id] = new
         return 201
     }
 
-    /// What has expired holds no title.
+    /// Returns whether the title is free. An expired memory does not reserve its title, so it is collected here.
     private mutating func freeTitle(of note: Note) -> Bool {
         guard let holder = namesake(note) else { return true }
         if holder.life == .over { notes[holder.id]?.place = .collected }
         return holder.life == .over
     }
 
-    /// Links go only when one of their memories is gone for good.
+    /// Deletes a memory permanently. Links are removed only then, not when a memory is archived.
     private mutating func erase(_ id: String) {
         notes[id] = nil
         links = links.filter { $0.key.source != id && $0.key.target != id }

@@ -1,6 +1,6 @@
 import JSON
 
-/// The writes of a story: each is drawn, sent, and told to the model.
+/// The write requests of a scenario. Each is generated at random, sent to a node and applied to the model.
 extension RulesStory {
     private static let longAgo: JSONValue = "2001-01-01T00:00:00Z"
     private static let words = ["red", "ripe", "round"]
@@ -28,10 +28,11 @@ extension RulesStory {
         "\(tenant) \(dice.pick(Self.words)) \(dice.pick(Self.words)) \(requestCount)"
     }
 
-    /// It is less than an hour away, so a recall would move it if it were a usual one.
+    /// The next explicit expiry. It is less than an hour away, so a recall would extend it if it were a default expiry.
     private var nextEnd: Int64 { startSeconds + 3_400 - Int64(requestCount) }
 
-    /// No note is of the middle tier, because recalls promote those at a moment that no client knows.
+    /// Generates a memory. It is never in the mid tier, because recalls promote those at a time that the client cannot
+    /// know.
     private mutating func someNote() -> Note {
         let isLong = dice.chance(1, of: 4)
         return Note(
@@ -57,11 +58,11 @@ extension RulesStory {
         model.perform(action, id: id?.stringValue ?? "")
     }
 
-    // MARK: What can wait for approval
+    // MARK: Actions that can require approval
 
     private mutating func store() async throws(End) {
         var note = someNote()
-        // An approval moves an end by the time that it took, which the story does not know.
+        // An approval shifts the expiry by the time spent waiting, which the scenario does not know.
         if model.verdict(on: .store(note), who) != .wait, dice.chance(1, of: 3) { note.life = .set(nextEnd) }
         try await judge("store", .store(note), ask("POST", "memories", .object(json(note))), done: 201)
     }
@@ -105,7 +106,8 @@ extension RulesStory {
         return [.string(note.id), try await ask("GET", "memories/\(note.id)").body["updated_at"] ?? .null]
     }
 
-    /// What was changed or collected while it waited is rejected: a late approval of that is `ApprovalsWorkload`'s.
+    /// Decides the oldest pending action. It is rejected if its memory has changed or was collected in the meantime;
+    /// `ApprovalsWorkload` tests late approvals of those.
     private mutating func decide() async throws(End) {
         guard let (id, action, requester, asked) = waiting.first else { return try await changePolicy() }
         who.position = nil
@@ -142,7 +144,7 @@ extension RulesStory {
         try expect("policy", reply, status: model.setPolicy(policy, of: namespace, who))
     }
 
-    // MARK: The other ways in
+    // MARK: Other ways to create or change memories
 
     private mutating func storeMany() async throws(End) {
         var note = someNote()
@@ -156,11 +158,12 @@ extension RulesStory {
         perform(.store(note), id: rows?.first { $0["title"] == .string(note.title) }?["id"])
     }
 
-    /// Each id that is imported begins with the one before.
+    /// Imports a memory. Each imported id has the previous one as a prefix.
     private mutating func importNote() async throws(End) {
         var note = someNote()
         guard model.namesake(note) == nil else { return }
-        (note.isLong, note.life) = (true, .never)
+        note.isLong = true
+        note.life = .never
         var row = json(note)
         row["id"] = .string((ids.last { $0.hasPrefix(tenant) } ?? "\(tenant)-") + "1")
         for time in ["created_at", "updated_at"] { row[time] = Self.longAgo }
@@ -201,7 +204,7 @@ extension RulesStory {
         try await compareLinks(of: id)
     }
 
-    // MARK: The ways out
+    // MARK: Removal
 
     private mutating func forget() async throws(End) {
         let words = [tenant, dice.pick(Self.words), dice.pick(Self.words)]
@@ -242,7 +245,7 @@ extension RulesStory {
 
     // MARK: Links and messages
 
-    /// Several requests about one pair, because links that meet each other are what can go wrong.
+    /// Sends several requests about the same pair of memories, because bugs arise where links interact.
     private mutating func changeLink() async throws(End) {
         let (source, target) = (someID(), someID())
         guard source != target else { return }
@@ -280,7 +283,7 @@ extension RulesStory {
         let body: JSONValue = ["target_agent_id": .string(agent), "title": "Hi", "payload": .string(someText())]
         try expect("notify", await ask("POST", "notify", body), status: 201)
         messages.append((agent, "\(who.name) Hi"))
-        // Somebody else's recall leaves it unread.
+        // A recall by another agent must leave the message unread.
         if agent != who.name { _ = try await ask("GET", "recall?context=\(tenant)&namespace=_messages/\(agent)") }
     }
 }

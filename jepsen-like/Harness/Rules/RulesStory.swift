@@ -1,24 +1,25 @@
 import Client
 import JSON
 
-/// Random requests of three agents in namespaces of their own, each held against `RulesModel`.
+/// Sends random requests as three agents in private namespaces, and compares each response with `RulesModel`.
 ///
-/// Nothing but the story changes these namespaces, so many stories can run on one cluster at a time. The writes are in
-/// `RulesStory+Writes`; here are the reads, and the comparison of all memories that follows each write.
+/// Only this scenario changes its namespaces, so many scenarios can run on one cluster at once. After each write, all
+/// memories are compared with the model. The writes are in `RulesScenario+Writes.swift`.
 public struct RulesStory {
     public typealias Reply = (status: Int, body: JSONValue)
-    /// Returns nil when nobody can tell what became of the request.
+    /// Sends a request, and returns nil if its outcome is unknown.
     public typealias Send = (ClientRequest) async -> Reply?
     typealias Note = RulesModel.Note
 
+    /// The reason why a scenario stopped early.
     public enum End: Error {
         case noAnswer
-        /// The text has the last requests, and what was wrong with the very last.
+        /// The node and the model disagree. The text lists the latest requests and what was wrong with the last one.
         case disagreement(String)
     }
 
     public private(set) var requestCount = 0
-    /// Each kind of request with each status that it got.
+    /// The combinations of request kind and status that have occurred.
     public private(set) var seen: Set<String> = []
 
     let tenant: String
@@ -28,7 +29,7 @@ public struct RulesStory {
     var dice: Dice
     var model = RulesModel()
     var who = RulesModel.Asker(name: "")
-    /// Every id that there ever was, oldest first.
+    /// Every memory id that has ever existed, oldest first.
     var ids: [String] = []
     var waiting: [(id: String, action: RulesModel.Action, requester: String, version: JSONValue?)] = []
     var messages: [(receiver: String, text: String)] = []
@@ -37,8 +38,8 @@ public struct RulesStory {
     private var trail: [String] = []
 
     /// - Parameters:
-    ///   - number: differs between the stories of one store.
-    ///   - nowSeconds: the time of the nodes. A story has to be over within half an hour.
+    ///   - number: A number that is unique among the scenarios on one store.
+    ///   - nowSeconds: The nodes' current Unix time. The scenario must finish within half an hour of it.
     public init(number: Int, seed: UInt64, nowSeconds: Int64, send: @escaping Send) {
         let tenant = "s\(number)x"
         self.tenant = tenant
@@ -49,6 +50,7 @@ public struct RulesStory {
         dice = Dice(seed: seed, stream: tenant)
     }
 
+    /// Performs the given number of random reads and writes, and throws at the first disagreement or missing response.
     public mutating func run(steps: Int) async throws(End) {
         for _ in 0..<steps {
             who = RulesModel.Asker(name: dice.pick(agents))
@@ -63,9 +65,10 @@ public struct RulesStory {
         }
     }
 
-    // MARK: Asking
+    // MARK: Requests
 
-    /// All agents count their idempotency keys alike, and now and then one repeats a request.
+    /// Sends a request as the current caller. All agents number their idempotency keys the same way, and one write in
+    /// ten is sent twice.
     mutating func ask(_ method: String, _ path: String, _ body: JSONValue? = nil) async throws(End) -> Reply {
         let position = who.position.map { (path.contains("?") ? "&" : "?") + "as_agent=\($0)" } ?? ""
         var request = ClientRequest(
@@ -92,7 +95,7 @@ public struct RulesStory {
         if reply.status != status { try expect("\(kind) \(reply.body.text)", reply.status, status) }
     }
 
-    /// Compares one list of an answer, in any order, by these fields of its rows.
+    /// Compares a list in the response with the expected rows by the given fields, ignoring order.
     private mutating func expect(
         _ kind: String, _ reply: Reply, _ list: String, by fields: [String] = ["id"], _ wanted: [String],
         where counts: (JSONValue) -> Bool = { _ in true }
@@ -104,7 +107,7 @@ public struct RulesStory {
         try expect(kind, found.sorted(), wanted.sorted())
     }
 
-    /// Mostly one that fits, and sometimes any that there ever was.
+    /// Usually picks the id of a matching memory, and sometimes any id that has ever existed or an unknown one.
     mutating func someID(where fits: (Note) -> Bool = { $0.place == .live }) -> String {
         let fitting = ids.filter { model.notes[$0].map(fits) ?? false }
         return dice.pick(fitting.isEmpty || dice.chance(1, of: 6) ? ids + ["\(tenant)-none"] : fitting)
@@ -160,7 +163,7 @@ public struct RulesStory {
     private func note(_ row: JSONValue) -> Note {
         func text(_ key: String) -> String { (row[key] ?? row["metadata"]?[key])?.stringValue ?? "" }
         var life = RulesModel.Life.never
-        // The story sets ends within the hour, and the usual one is six hours away.
+        // Explicit expiries are within an hour, whereas the default expiry is six hours away.
         if let end = UnixSeconds.value(row["expires_at"]).integerValue {
             life = end > startSeconds + 5 * 3_600 ? .usual : .set(Int64(end))
         }

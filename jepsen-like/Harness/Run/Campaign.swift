@@ -3,10 +3,11 @@ import HistoryCheckers
 import JSON
 import Report
 
-/// Many runs, one after the other, and what they came to together.
+/// A series of runs and their combined results.
 ///
 /// Only one cluster runs at a time, because two would distort each other's measurements.
 public struct Campaign: Sendable {
+    /// One combination of a workload and a fault mix.
     public struct Cell: Sendable {
         public var workload: String
         public var mix: FaultMix
@@ -15,10 +16,11 @@ public struct Campaign: Sendable {
             self.mix = mix
         }
     }
+    /// The outcome of running one cell.
     public struct Row: Sendable {
         public var cell: Cell
         public var seed: UInt64
-        /// nil: the harness itself failed, for the reason given.
+        /// Nil if the harness itself failed. `failure` then gives the reason.
         public var result: RunResult?
         public var failure: String?
         public var started: String
@@ -32,7 +34,8 @@ public struct Campaign: Sendable {
         }
 
         public var verdict: Judgement.Result { result?.verdict ?? .unknown }
-        /// From a fault to the first answer of a request that began after it, the slowest but one in a hundred.
+        /// The p99 time from a fault to the first successful request that began after it, for the slowest kind of
+        /// fault.
         public var recoveryMilliseconds: Double? {
             let slowest = result?.recoveries.filter { !$0.kind.hasPrefix("end-") }
                 .compactMap { $0.firstSuccess.p99 }.max()
@@ -40,7 +43,8 @@ public struct Campaign: Sendable {
         }
     }
 
-    /// Cells for which both exist: lifetimes are not judged while clocks are wrong.
+    /// Combines every workload with every mix. The `expiry` workload gets no clock faults, because it needs correct
+    /// clocks.
     public static func cells(workloads: [String], mixes: [FaultMix]) -> [Cell] {
         workloads.flatMap { workload in
             mixes.map { mix in
@@ -51,6 +55,7 @@ public struct Campaign: Sendable {
         }
     }
 
+    /// Writes `index.html`, which lists the runs and links to their reports.
     public static func writeIndex(_ rows: [Row], to directory: String, title: String) throws(HarnessError) {
         let page = IndexPage(rows: rows.map(indexRow), title: title)
         do { try Data(page.html().utf8).write(to: URL(fileURLWithPath: directory + "/index.html")) } catch {

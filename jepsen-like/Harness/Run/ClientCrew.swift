@@ -1,10 +1,9 @@
 import HistoryCheckers
 
-/// All clients of a run: they come at random moments, at the rate that was asked for, and each does one thing at a
-/// time.
+/// The clients of a run. Each performs one operation at a time, at random intervals that add up to the requested rate.
 ///
-/// Two in ten go from node to node; the others stay with one. They do not make up for lost time, or a cluster that was
-/// down would be hit by everything at once.
+/// Two in ten clients switch between nodes, and the others stay with one node. Clients do not catch up on missed
+/// operations, because that would flood a cluster that has just recovered.
 struct ClientCrew: Sendable {
     let bed: TestBed
     let workload: any Workload
@@ -23,7 +22,7 @@ struct ClientCrew: Sendable {
         }
     }
 
-    /// The last reads: one client beside each node.
+    /// Performs the final reads, with one client per node.
     func finish(_ workers: [Worker]) async -> [Worker] {
         let count = options.sabotage == .oneFinalReader ? 1 : bed.database.founderCount
         let readers = (0..<count).map { place in
@@ -35,7 +34,7 @@ struct ClientCrew: Sendable {
     }
 
     private func worker(_ number: Int) -> Worker {
-        // Numbers beyond the clients are for the last readers of large clusters.
+        // A cluster with more nodes than clients needs extra worker numbers for its final reads.
         Worker(bed: bed, number: number, of: max(options.clients, bed.database.founderCount), roams: number % 10 >= 8)
     }
 

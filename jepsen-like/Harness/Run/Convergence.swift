@@ -1,14 +1,12 @@
 import ClusterTools
-/// After the last fault all nodes must come to hold the same, down to the last row.
-///
-/// The harness waits at most half a minute for that.
 import HistoryCheckers
 import Posix
 
+/// Checks that all nodes hold identical rows after the last fault, waiting at most 30 seconds for them to converge.
 enum Convergence {
     private static let limit = Duration.seconds(30)
 
-    /// - Returns: nil for a database that does not say what its nodes hold; it is judged by what their last readers saw.
+    /// - Returns: Nil for a database without state digests. Only its final reads are checked.
     static func judge(_ bed: TestBed) async -> Judgement? {
         guard let mneme = bed.mneme else { return nil }
         var judgement = Judgement("convergence")

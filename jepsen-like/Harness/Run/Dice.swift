@@ -1,11 +1,12 @@
 import Foundation
 
-/// Seeded random numbers (SplitMix64, Steele et al. 2014).
+/// A seeded random number generator (SplitMix64, Steele et al. 2014).
 ///
-/// Every part of a run has its own stream, so that an extra draw in one shifts none of the others.
+/// Every part of a run has its own stream, so that an extra draw in one part does not change the others.
 public struct Dice: RandomNumberGenerator, Sendable {
     private var state: UInt64
 
+    /// - Parameter stream: A name that selects an independent sequence for the same seed.
     public init(seed: UInt64, stream: String = "") {
         state = seed
         for byte in stream.utf8 { state = (state ^ UInt64(byte)) &* 0x100_0000_01b3 }
@@ -20,17 +21,18 @@ public struct Dice: RandomNumberGenerator, Sendable {
         return mixed ^ (mixed >> 31)
     }
 
-    /// True in `numerator` of `denominator` cases.
+    /// Returns true with probability `numerator / denominator`.
     public mutating func chance(_ numerator: Int, of denominator: Int) -> Bool {
         Int.random(in: 0..<denominator, using: &self) < numerator
     }
 
+    /// Returns a random element of a non-empty array.
     public mutating func pick<Element>(_ elements: [Element]) -> Element {
-        precondition(!elements.isEmpty, "a draw needs something to draw from")
+        precondition(!elements.isEmpty, "cannot pick from an empty array")
         return elements[Int.random(in: elements.indices, using: &self)]
     }
 
-    /// Exponentially distributed, at most ten times the mean: what arrives by itself arrives so.
+    /// Returns an exponentially distributed delay, as between Poisson arrivals, capped at ten times the mean.
     public mutating func wait(meanMilliseconds mean: Double) -> Duration {
         let unit = Double(next() >> 11) / Double(1 << 53)
         return .microseconds(Int64(min(-log(1 - unit), 10) * mean * 1000))

@@ -1,13 +1,13 @@
-/// Faults that belong together, by name.
+/// A named group of related faults.
 ///
-/// Each mix is a column of the matrix and must fit into half a minute. Every kind of fault is in a mix, except those
+/// Each mix is a column of the test matrix and must fit into 30 seconds. Every fault belongs to a mix, except those
 /// that are special cases of another or need a test build.
 public struct FaultMix: Sendable {
     public var name: String
     public var faults: [String]
 
-    /// The mix for disks that are small anyway. Followers come back to snapshots in each, and `disk-full`, under which
-    /// a node may end, gives way to `crowded-disk`, under which none may.
+    /// The variant of this mix for small disks. It adds `install`, so that followers need snapshots, and replaces
+    /// `disk-full`, which allows a node to exit, with `crowded-disk`, which does not.
     public var onSmallDisks: FaultMix {
         FaultMix(name: name, faults: faults.map { $0 == "disk-full" ? CrowdedDiskNemesis.kind : $0 } + ["install"])
     }

@@ -1,16 +1,16 @@
 import HistoryCheckers
-/// When which fault comes, and what became of it.
-///
-/// Faults alternate with quiet periods. Every start and end is recorded in the history with its evidence. A fault that
-/// was begun is always ended, even if the run is cut short.
 import JSON
 import Synchronization
 
+/// Injects faults one at a time, separated by quiet periods, and counts their outcomes.
+///
+/// The start and end of every fault are recorded in the history with its evidence. An injected fault is always healed,
+/// even if the run is interrupted.
 public final class FaultSchedule: Sendable {
-    /// What one kind of fault came to.
+    /// The counts for one kind of fault.
     public struct Tally: Hashable, Sendable {
         public var strikes = 0
-        /// With evidence that they happened.
+        /// The number of injected faults with evidence that they took effect.
         public var proven = 0
     }
 
@@ -19,10 +19,10 @@ public final class FaultSchedule: Sendable {
     private let quietMilliseconds: Double
     private let goal: StrikeGoal?
     private let tallies = Mutex<[String: Tally]>([:])
-    /// Kinds that cannot be done here, and why.
+    /// The faults that this run cannot inject, with the reasons.
     public let skipped: [(name: String, reason: String)]
 
-    /// - Parameter goal: how much is enough, instead of a time.
+    /// - Parameter goal: If set, the schedule runs until this many faults are proven instead of for a fixed time.
     public init(
         bed: TestBed, names: [String], quietMilliseconds: Double, goal: StrikeGoal? = nil
     ) async throws(HarnessError) {
@@ -44,12 +44,15 @@ public final class FaultSchedule: Sendable {
 
     public var results: [String: Tally] { tallies.withLock { $0 } }
 
-    /// What a kind that will not happen gets at least: some need seconds of preparation, and a snapshot after another one
-    /// over a minute.
+    /// The minimum total time allowed for a fault that is not proven yet. Some faults need seconds of preparation, and
+    /// a snapshot that follows another takes over a minute.
     private static let patience = Duration.seconds(100)
 
-    /// Strikes until the time is over and each kind has happened, or until the goal is reached; undoes the last one.
-    /// Kinds that will not happen get twice the time more, at least `patience` in all, and are then for the judge.
+    /// Injects faults until the time is up and every kind is proven, or until the goal is reached, and heals the last
+    /// one.
+    ///
+    /// Unproven kinds are retried until three times `time` has passed, but at least `minimumOvertime`. After that,
+    /// `check` reports them.
     public func run(for time: Duration) async throws(HarnessError) {
         guard !nemeses.isEmpty else {
             await pause(time)
@@ -58,7 +61,7 @@ public final class FaultSchedule: Sendable {
         let begun = ContinuousClock.now
         let deadline = begun + (goal == nil ? time : .seconds(86_400))
         var dice = Dice(seed: bed.seed, stream: "faults")
-        // Each kind gets its turn, in another order each time round, so that short runs see all of them.
+        // Cycle through the kinds, reshuffled each round, so that even a short run covers all of them.
         var order: [any Nemesis] = []
         while goal?.isOpen(after: results) ?? true {
             let missing = nemeses.filter { results[$0.name]?.proven ?? 0 == 0 }
@@ -72,12 +75,12 @@ public final class FaultSchedule: Sendable {
             if order.isEmpty { order = nemeses.shuffled(using: &dice) }
             let nemesis = order.removeLast()
             let hold = Duration.milliseconds(Int.random(in: nemesis.holdMilliseconds, using: &dice))
-            guard let strike = try await nemesis.strike(bed, &dice) else { continue }
-            note(nemesis.name, "start", strike, evidence: nil)
+            guard let fault = try await nemesis.strike(bed, &dice) else { continue }
+            note(nemesis.name, "start", fault, evidence: nil)
             await pause(hold)
-            // Not cancelled with the rest: a node that stands still has to go on again before anybody can clean up.
-            let evidence = try await strike.undo()
-            note(nemesis.name, "stop", strike, evidence: evidence)
+            // Heal even after cancellation, because a paused node must be resumed before the run can clean up.
+            let evidence = try await fault.undo()
+            note(nemesis.name, "stop", fault, evidence: evidence)
             tallies.withLock { tallies in
                 tallies[nemesis.name, default: Tally()].strikes += 1
                 if evidence != nil { tallies[nemesis.name, default: Tally()].proven += 1 }
@@ -85,17 +88,17 @@ public final class FaultSchedule: Sendable {
         }
     }
 
-    private func note(_ kind: String, _ phase: String, _ strike: Strike, evidence: JSONValue?) {
+    private func note(_ kind: String, _ phase: String, _ fault: Strike, evidence: JSONValue?) {
         bed.recorder.nemesis(
             phase == "start" ? kind : "end-\(kind)",
             [
                 "kind": .string(kind), "phase": .string(phase),
-                "nodes": .array(strike.nodes.map { .string(bed.database.name(of: $0)) }), "detail": strike.detail,
+                "nodes": .array(fault.nodes.map { .string(bed.database.name(of: $0)) }), "detail": fault.detail,
                 "evidence": evidence ?? .null,
             ])
     }
 
-    /// Faults that were asked for and never proven make a run worth nothing.
+    /// Reports the run as inconclusive if a requested fault was skipped or never proven.
     public func judge(skippedCountsAsDone: Bool = false) -> Judgement {
         var judgement = Judgement("faults")
         for (name, reason) in skipped where !skippedCountsAsDone { judgement.doubt("\(name) was skipped: \(reason)") }

@@ -2,10 +2,10 @@ import Client
 import ClusterTools
 import Posix
 
-/// Why a run could not go on: the harness itself failed, or the cluster did not do what the next step needs.
+/// An error that stops a run: either the harness failed, or the cluster did not do what the next step requires.
 public struct HarnessError: Error, Sendable, CustomStringConvertible {
     public var description: String
-    /// The database is at fault: a node that did not come back, a cluster that did not find together.
+    /// Whether the database is at fault, for example because a node did not restart or the cluster did not converge.
     public var isFinding: Bool
     public init(_ description: String, isFinding: Bool = false) {
         self.description = description
@@ -14,13 +14,12 @@ public struct HarnessError: Error, Sendable, CustomStringConvertible {
     public init(_ error: ToolError) { self.init(error.description) }
 }
 
-/// Runs something of `Operations` and names its errors as ours.
+/// Runs code from `ClusterTools` and converts its errors to `HarnessError`.
 func operating<Value>(_ body: () throws(ToolError) -> Value) throws(HarnessError) -> Value {
     do throws(ToolError) { return try body() } catch { throw HarnessError(error) }
 }
 
-/// Waits, unless the run is being ended.
-/// - Returns: false when it is.
+/// Sleeps for the duration, and returns false if the task was cancelled.
 @discardableResult
 func pause(_ duration: Duration) async -> Bool {
     do {

@@ -1,12 +1,12 @@
 import HistoryCheckers
-/// Judges the harness: whether this run could have found anything.
-///
-/// It checks what no history checker does: every requested fault is proven, every node was read at the end, every final
-/// question was answered, and the time stamps are those of requests that went over a wire.
 import JSON
 
+/// Checks the harness itself: whether this run was able to find a violation at all.
+///
+/// It covers what no history checker does: every requested fault is proven, every node was read at the end, every final
+/// read got a response, and the timestamps are plausible for network requests.
 enum HarnessJudge {
-    /// Less than any answer through a socket takes.
+    /// A lower bound on the time that a request over a socket takes.
     private static let shortestNanoseconds: Int64 = 20_000
 
     static func judge(
@@ -27,9 +27,9 @@ enum HarnessJudge {
         } else {
             judgement.doubt("there was no last read")
         }
-        // Deliveries come by themselves and take no time.
-        let asked = calls.filter { $0.outcome == .ok && $0.function != "event" }
-        let times = asked.compactMap { call in call.endedNanoseconds.map { $0 - call.invokedNanoseconds } }.sorted()
+        // Webhook deliveries are not requests, and are recorded with no duration.
+        let requests = calls.filter { $0.outcome == .ok && $0.function != "event" }
+        let times = requests.compactMap { call in call.endedNanoseconds.map { $0 - call.invokedNanoseconds } }.sorted()
         if !times.isEmpty, times[times.count / 2] < shortestNanoseconds {
             judgement.doubt(
                 "half of all answers took less than \(shortestNanoseconds / 1_000) µs: the stamps are wrong")
@@ -42,15 +42,16 @@ enum HarnessJudge {
         var input: JSONValue
     }
 
-    /// The same is asked of every node. What none of them answered nobody has seen, however much else was read.
+    /// Checks that each final read succeeded on at least one node. Otherwise that data went unchecked, however much
+    /// else was read.
     static func judgeLastQuestions(_ calls: [Call], _ judgement: inout Judgement) {
-        // Deliveries are no questions.
-        let asked = calls.filter { $0.function != "event" }
-        let answered = Set(asked.filter { $0.outcome == .ok }.map { Question(key: $0.key, input: $0.input) })
+        // Webhook deliveries are not reads.
+        let reads = calls.filter { $0.function != "event" }
+        let answered = Set(reads.filter { $0.outcome == .ok }.map { Question(key: $0.key, input: $0.input) })
         var open: Set<Question> = []
-        for call in asked {
-            let question = Question(key: call.key, input: call.input)
-            guard !answered.contains(question), open.insert(question).inserted else { continue }
+        for call in reads {
+            let query = Question(key: call.key, input: call.input)
+            guard !answered.contains(query), open.insert(query).inserted else { continue }
             judgement.doubt("no node answered this at the end: \(call)", events: [call.invoked])
         }
     }

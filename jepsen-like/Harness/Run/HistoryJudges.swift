@@ -1,9 +1,7 @@
 import HistoryCheckers
-/// Everything that can be judged from a history alone: after a run, and again from its file.
-///
-/// None of these judges needs a cluster.
 import JSON
 
+/// Runs all checkers that need only a history and no cluster, either right after a run or later from its file.
 public struct HistoryJudges: Sendable {
     let workload: any Workload
     let sabotage: Sabotage?
@@ -13,6 +11,7 @@ public struct HistoryJudges: Sendable {
         self.sabotage = sabotage
     }
 
+    /// Pairs the events into operations and runs the workload's, the statistics and the availability checkers on them.
     public func judge(_ events: [Event]) -> (judgements: [Judgement], calls: [Call], recoveries: [FaultRecovery]) {
         let calls: [Call]
         do throws(HistoryError) { calls = try Call.pair(events) } catch {
@@ -20,7 +19,7 @@ public struct HistoryJudges: Sendable {
             judgement.violated("the history contradicts itself: \(error)")
             return ([judgement], [], [])
         }
-        // Looks at nodes are no faults.
+        // These nemesis events are observations and markers, not faults.
         let (availability, recoveries) = AvailabilityJudge.judge(events, ignoredKinds: ["status", "leader", "final"])
         var limits = LinearizabilityLimits()
         if sabotage == .tiredSearch { limits.stepsMax = 10 }
@@ -28,12 +27,12 @@ public struct HistoryJudges: Sendable {
         return (own + [StatisticsJudge.judge(calls), availability], calls, recoveries)
     }
 
-    /// Judges what another harness wrote: nothing in it can be expected but the operations themselves.
-    /// - Parameter initialValue: what registers held at first; nil when nobody says.
+    /// Checks a history from another harness, which can be assumed to contain only the operations themselves.
+    /// - Parameter initialValue: The initial value of the registers, or nil if it is unknown.
     public func judgeForeign(_ history: RunHistory, initialValue: JSONValue? = nil) -> [Judgement] {
         history.judgeForeign { calls in
             guard workload is RegisterWorkload else {
-                // The first judge of a workload needs no log indexes.
+                // A workload's first checker does not need log indices.
                 return Array(workload.judge(calls, limits: LinearizabilityLimits()).prefix(1))
             }
             guard let initialValue else { return [RegisterJudge.judgeFromUnknownValue(calls)] }

@@ -1,9 +1,9 @@
 import Foundation
 import HistoryCheckers
 
-/// What the nodes wrote and how they ended: crashes and broken assertions that no client saw.
+/// Checks the nodes' logs and exits for crashes and failed assertions that no client saw.
 ///
-/// A node that ended by itself fails the run, unless a fault explains it.
+/// A node that exited by itself fails the run, unless a fault explains the exit.
 enum NodeLogs {
     private static let words = [
         "Fatal error", "Program crashed", "invariant ", "Precondition failed", "Assertion failed", "Index out of range",
@@ -27,7 +27,7 @@ enum NodeLogs {
         return judgement
     }
 
-    /// Lines with one of these texts, of all processes of the node.
+    /// Counts the log lines that contain one of these texts, across all restarts of the node.
     static func count(_ texts: [String], in path: String) -> Int {
         let log = String(decoding: FileManager.default.contents(atPath: path) ?? Data(), as: UTF8.self)
         return log.split(separator: "\n").count { line in texts.contains { line.contains($0) } }

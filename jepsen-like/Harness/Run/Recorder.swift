@@ -3,10 +3,10 @@ import HistoryCheckers
 import JSON
 import Synchronization
 
-/// Writes down what happens, in the order in which it happens, in memory and in a file.
+/// Records the history of a run, in memory and in a file.
 ///
-/// An event is stamped, by the run's single clock, at the moment it takes its place in the order. The file is written
-/// at least every 100 ms, so that an interrupted run leaves what it saw.
+/// Each event is timestamped by the run's single clock at the moment that it is appended. The file is flushed about
+/// every 100 ms, so that an interrupted run still leaves its history.
 public final class Recorder: Sendable {
     private static let flushIntervalNanoseconds: Int64 = 100_000_000
 
@@ -21,10 +21,10 @@ public final class Recorder: Sendable {
     private let descriptor: Int32
     private let state = Mutex(State())
 
-    /// - Parameter path: of the file to make.
+    /// Creates the history file at `path`, replacing an existing one. The header becomes its first line.
     public init(path: String, header: JSONObject) throws(HarnessError) {
         descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o644)
-        guard descriptor >= 0 else { throw HarnessError("cannot make \(path): \(String(cString: strerror(errno)))") }
+        guard descriptor >= 0 else { throw HarnessError("cannot create \(path): \(String(cString: strerror(errno)))") }
         state.withLock { $0.unwritten = RunHistory.headerLine(header) }
     }
 
@@ -35,10 +35,10 @@ public final class Recorder: Sendable {
         return seconds * 1_000_000_000 + attoseconds / 1_000_000_000
     }
 
-    /// Notes an event; its time is now, whatever it says.
+    /// Appends an event, replacing its timestamp with the current time.
     public func note(_ event: Event) { note([event]) }
 
-    /// Something that came unasked, such as a delivery: begun and ended in one moment.
+    /// Records an unsolicited event, such as a webhook delivery, as an invocation and a completion at the same instant.
     public func note(arrival event: Event) {
         var begin = event
         begin.kind = .invoke
@@ -58,14 +58,14 @@ public final class Recorder: Sendable {
         }
     }
 
-    /// What the fault injector did or saw.
+    /// Records an action or observation of the nemesis.
     public func nemesis(_ function: String, _ value: JSONValue) {
         note(Event(process: Event.nemesis, nanoseconds: 0, kind: .info, function: function, value: value))
     }
 
     public var events: [Event] { state.withLock { $0.events } }
 
-    /// Ends the file with what the judges said.
+    /// Appends the checkers' results and flushes the file.
     public func finish(_ verdicts: JSONValue) throws(HarnessError) {
         let failure = state.withLock { state -> String? in
             state.unwritten += RunHistory.verdictsLine(verdicts)

@@ -1,12 +1,10 @@
 import ClusterTools
-/// One run: a cluster is started, used and hurt, healed, read a last time, and judged.
-///
-/// Nothing is left behind, whatever happens. A run does not pass if something could not be checked.
 import Foundation
 import HistoryCheckers
 import JSON
 import Report
 
+/// The checkers' results and the operation and fault counts of a finished run.
 public struct RunResult: Sendable {
     public var options: RunOptions
     public var judgements: [Judgement]
@@ -14,29 +12,35 @@ public struct RunResult: Sendable {
     public var faults: [String: FaultSchedule.Tally]
     public var calls: Int
     public var acknowledged: Int
-    /// Of unknown outcome.
+    /// The number of operations with an unknown outcome.
     public var unknown: Int
 
     public var verdict: Judgement.Result { judgements.overallResult }
 }
 
+/// One test run: starts a cluster, runs a workload under faults, heals the cluster, reads it a final time and checks
+/// the history.
+///
+/// The run always cleans up its processes and namespaces. It does not pass if something could not be checked.
 public struct Run: Sendable {
     public let options: RunOptions
     private let say: @Sendable (String) -> Void
 
-    /// - Parameter say: told in a few words what is going on.
+    /// - Parameter log: Receives short progress messages.
     public init(_ options: RunOptions, say: @escaping @Sendable (String) -> Void) {
         self.options = options
         self.say = say
     }
 
+    /// Performs the run, and writes its history and report to the run's directory.
+    /// - Throws: If the harness itself fails. A failure of the database is returned in the result instead.
     public func run() async throws(HarnessError) -> RunResult {
         if let problem = options.problem() { throw HarnessError(problem) }
         let workload = try Workloads.named(options.workload)
         let data = options.directory + "/data"
         try RunDirectory.remove(data)
         try RunDirectory.make(data)
-        // What an earlier run of this name left would be taken for this one's.
+        // Remove the output of an earlier run with the same name, which could be mistaken for this run's.
         for name in ["history.jsonl", "report.html"] { try RunDirectory.remove("\(options.directory)/\(name)") }
         let guardian = try Guardian(listPath: options.directory + "/running", removing: options.keepsData ? "" : data)
         var namespaces: NetworkNamespaces?
@@ -58,12 +62,12 @@ public struct Run: Sendable {
         }
         await mesh?.stop()
         await namespaces?.remove()
-        // Of a run with findings the data is evidence; of one that was interrupted it is litter.
+        // Keep the nodes' data as evidence if the run did not pass, unless it was interrupted.
         var isEvidence = !Task.isCancelled
         if case .success(let result) = outcome, result.verdict == .valid { isEvidence = false }
         if !isEvidence && !options.keepsData { try RunDirectory.remove(data) }
         guardian.dismiss()
-        // Nodes that do not start at all are a finding too, though there is no history to judge.
+        // Nodes that fail to start are a violation too, although there is no history to check.
         if case .failure(let error) = outcome, error.isFinding {
             var recovery = Judgement("recovery")
             recovery.violated(error.description)
@@ -95,7 +99,7 @@ public struct Run: Sendable {
         mneme.seed = options.seed
         mneme.modelDirectory = options.modelDirectory
         mneme.usesTLS = options.usesTLS
-        // The other stores of a mesh, and the proxy that reads their requests, speak plain HTTP.
+        // The other stores of a mesh and the store proxy use plain HTTP.
         if options.usesTLS, mesh != nil { mneme.serveArguments += ["--allow-plain", "clients"] }
         mneme.namespaces = namespaces
         mneme.mutant = options.mutant
@@ -110,13 +114,13 @@ public struct Run: Sendable {
                 libraries: options.libraries, directory: data + "/shims", isLoaded: options.sabotage != .missingShim)
         }
         if let other = options.otherExecutable {
-            // The first half of the nodes begins with the other build; whoever is restarted gets the new one.
+            // The first half of the nodes starts on the other build. A node that restarts gets the build under test.
             mneme.firstExecutables = { [nodes = options.nodes] place in place < (nodes + 1) / 2 ? other : nil }
         }
         return try await MnemeDatabase(mneme, guardian: guardian)
     }
 
-    // MARK: the course of a run
+    // MARK: Phases of a run
 
     private func run(
         _ workload: any Workload, _ database: any Database, _ guardian: Guardian, _ mesh: StoreMesh?
@@ -133,42 +137,42 @@ public struct Run: Sendable {
         let schedule = try await FaultSchedule(
             bed: bed, names: options.faults, quietMilliseconds: options.quietMilliseconds, goal: options.goal)
         for skipped in schedule.skipped { say("\(skipped.name) is skipped: \(skipped.reason)") }
-        let watch = StandingWatch(bed: bed)
+        let monitor = StandingWatch(bed: bed)
         say("\(options.clients) clients: \(workload.summary)")
-        async let watching: Void = watch.run()
+        async let monitoring: Void = monitor.run()
         let following = Task { await disks?.follow(bed) }
         defer { following.cancel() }
         async let working: [Worker] = ClientCrew(bed: bed, workload: workload, options: options).work()
         await pause(.seconds(1))
-        let striking = await attempt { () async throws(HarnessError) in
+        let injecting = await attempt { () async throws(HarnessError) in
             try await schedule.run(for: .seconds(options.seconds))
         }
         bed.calmDown()
         var workers = await working
-        say("healing, and reading everything a last time")
+        say("healing the cluster and running the final reads")
         var recovery = Judgement("recovery")
         do throws(HarnessError) {
-            // A node that did not come back during the run may still do so; that it did not is a finding all the
-            // same.
+            // A node that failed to recover during the run may still recover now, but the earlier failure remains a
+            // violation.
             let healing = await attempt { () async throws(HarnessError) in try await heal(bed) }
-            for case .failure(let error) in [striking, healing] {
+            for case .failure(let error) in [injecting, healing] {
                 guard error.isFinding else { throw error }
                 recovery.violated(error.description)
             }
         } catch {
             bed.end()
-            await watching
+            await monitoring
             throw error
         }
         recorder.nemesis("final", [:])
         workers = await ClientCrew(bed: bed, workload: workload, options: options).finish(workers)
         let last = await [Convergence.judge(bed), disks?.judge(bed)].compactMap(\.self)
         bed.end()
-        await watching
+        await monitoring
         await bed.stopReceivers()
         let ends = await orderlyEnds(database.nodes + (mesh?.single.nodes ?? []))
         return try await judge(
-            workload, bed, schedule, [recovery, watch.judge(), ends] + last)
+            workload, bed, schedule, [recovery, monitor.judge(), ends] + last)
     }
 
     private func begin(_ workload: any Workload, _ bed: TestBed, _ disks: SmallDisks?) async throws(HarnessError) {
@@ -181,7 +185,8 @@ public struct Run: Sendable {
         try await workload.prepare(bed)
     }
 
-    /// An ordinary build does not know the variable, and would be taken for a mutant that nobody can find.
+    /// Verifies that the nodes enabled the mutant. A normal build ignores the variable and would look like an
+    /// undetected mutant.
     private func requireMutant(_ mutant: String, _ database: any Database) throws(HarnessError) {
         for (place, node) in database.nodes.enumerated() where options.mutantPlaces?.contains(place) ?? true {
             let log = String(decoding: FileManager.default.contents(atPath: node.logPath) ?? Data(), as: UTF8.self)
@@ -191,7 +196,7 @@ public struct Run: Sendable {
         }
     }
 
-    /// Every node runs, every link is open, and all have applied what was committed.
+    /// Opens every link, starts or resumes every node, and waits until all have applied the committed entries.
     private func heal(_ bed: TestBed) async throws(HarnessError) {
         let database = bed.database
         await database.proxy?.healAll()
@@ -203,7 +208,7 @@ public struct Run: Sendable {
         try await bed.mesh?.heal()
     }
 
-    /// Asked to end, every node must do so by itself and call it success.
+    /// Stops the nodes with SIGTERM, and checks that each exits in time and, for Mneme, with status 0.
     private func orderlyEnds(_ nodes: [NodeProcess]) async -> Judgement {
         var judgement = Judgement("orderly-end")
         for node in nodes where node.isRunning {
@@ -236,19 +241,19 @@ public struct Run: Sendable {
         ])
     }
 
-    // MARK: the verdict
+    // MARK: Checking
 
     private func judge(
         _ workload: any Workload, _ bed: TestBed, _ schedule: FaultSchedule, _ others: [Judgement]
     ) async throws(HarnessError) -> RunResult {
-        say("judging \(bed.recorder.events.count) events")
+        say("checking \(bed.recorder.events.count) events")
         let events = options.sabotage == .blindJudges ? [] : bed.recorder.events
         let history = HistoryJudges(workload: workload, sabotage: options.sabotage)
         var (judgements, calls, recoveries) = history.judge(events)
         judgements += others
         judgements.append(schedule.judge(skippedCountsAsDone: options.sabotage == .skippedCountsAsDone))
         judgements.append(NodeLogs.judge(bed.database.nodes + (bed.mesh?.processes ?? [])))
-        // Under TLS the proxy has read nothing, and a verdict would claim that it had.
+        // With TLS the proxy cannot read messages, so a passing wire check would be misleading.
         if let proxy = bed.database.proxy, !options.usesTLS {
             var wire = Judgement("wire")
             for violation in await proxy.violations() { wire.violated(violation) }

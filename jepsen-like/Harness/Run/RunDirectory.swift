@@ -8,7 +8,7 @@ enum RunDirectory {
         do {
             try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
         } catch {
-            throw HarnessError("cannot make \(path): \(error.localizedDescription)")
+            throw HarnessError("cannot create \(path): \(error.localizedDescription)")
         }
     }
 
@@ -19,7 +19,7 @@ enum RunDirectory {
         }
     }
 
-    /// Every regular file below a directory, ascending by path.
+    /// Returns every regular file below a directory, sorted by path.
     static func files(below path: String) -> [String] {
         let names = FileManager.default.enumerator(atPath: path)?.compactMap { $0 as? String } ?? []
         return names.map { "\(path)/\($0)" }.filter { name in

@@ -1,57 +1,57 @@
 import JSON
 
-/// The options of one run and their limits.
-///
-/// They do not change during the run.
+/// The options of one run, which stay fixed while it runs.
 public struct RunOptions: Sendable {
+    /// The databases that the harness can test.
     public enum System: String, Sendable, CaseIterable { case mneme, etcd }
 
     public var database = System.mneme
     public var workload: String
-    /// Kinds of faults, drawn from by chance; none is a run without.
+    /// The names of the faults to inject, in random order. Empty for a run without faults.
     public var faults: [String]
-    /// 1 to 9.
+    /// The cluster size, from 1 to 9.
     public var nodes = 5
-    /// With faults; before it comes a second without.
+    /// The duration of the fault phase, which follows one second without faults.
     public var seconds = 30
-    /// Ends the run after so many proven faults instead of so many seconds.
+    /// If set, the run ends after this many proven faults instead of after `seconds`.
     public var goal: StrikeGoal?
-    /// Operations a second of all clients together.
+    /// The total operations per second of all clients.
     public var rate = 150
     public var clients = 10
     public var seed: UInt64
-    /// Where the run leaves its history and report. The data of the nodes lies in it until the run has passed.
+    /// The directory for the history and the report. The nodes' data is kept in it unless the run passes.
     public var directory: String
-    /// Of the executable under test.
+    /// The path of the executable under test.
     public var executable: String
-    /// Older or other build that some nodes begin with; with it an orderly stop changes the build.
+    /// Another build, usually an older one, on which half of the nodes start. A restart upgrades a node to
+    /// `executable`.
     public var otherExecutable: String?
-    /// Where the preload libraries are.
+    /// The directory of the preload libraries.
     public var libraries: String
     public var modelDirectory: String?
-    /// The nodes begin with so much data, on disks that hold 2.5 times their data; nil: on the disk as it is.
+    /// The amount of data to preload, on disks that hold 2.5 times the data. Nil leaves the disks unlimited.
     public var smallDisksDataMebibytes: Int?
-    /// Network namespaces instead of the proxy.
+    /// Whether to use network namespaces instead of the proxy.
     public var usesNamespaces = false
-    /// Nodes and clients speak TLS.
+    /// Whether nodes and clients use TLS.
     public var usesTLS = false
-    /// etcd only: reads that may be stale, to see that they are found.
+    /// For etcd only: whether to use reads that may be stale, to verify that the checkers detect them.
     public var readsAreSerializable = false
-    /// Average time between the end of a fault and the next.
+    /// The mean time between the end of one fault and the start of the next.
     public var quietMilliseconds = 1_500.0
-    /// Keeps data and logs of the nodes also when nothing was found.
+    /// Whether to keep the nodes' data and logs even if the run passes.
     public var keepsData = false
-    /// A bug that a test build of the nodes is to have, such as `M12`.
+    /// The deliberate bug to enable in a test build, such as `M12`.
     public var mutant: String?
-    /// Places of the nodes that have it; nil: all.
+    /// The indices of the nodes that have the bug, or nil for all nodes.
     public var mutantPlaces: Set<Int>?
-    /// The clients have a bug instead of the nodes.
+    /// Whether the deliberate bug is in the clients instead of the nodes.
     public var clientMutant = false
-    /// The nodes know named points at which they can be told to die. With a mutant they do in any case.
+    /// Whether the nodes support failpoints. Setting `mutant` implies this.
     public var isTestBuild = false
-    /// Further flags for every node.
+    /// Additional flags for every node.
     public var serveArguments: [String] = []
-    /// Makes the harness itself wrong in one way, to see that it is noticed.
+    /// A deliberate bug in the harness itself, to verify that it is detected.
     public var sabotage: Sabotage?
 
     public init(
@@ -65,39 +65,39 @@ public struct RunOptions: Sendable {
         self.libraries = libraries
     }
 
-    /// The words after `mneme-jepsen` that repeat it.
+    /// The `mneme-jepsen` arguments that repeat this run.
     public var command: String {
-        var words: [String]
+        var arguments: [String]
         if let goal {
-            words = ["power", "--cycles", "\(goal.proven)"]
+            arguments = ["power", "--cycles", "\(goal.proven)"]
         } else {
-            words = ["run", "--seconds", "\(seconds)"]
-            words += ["--faults", faults.isEmpty ? "none" : faults.joined(separator: ",")]
+            arguments = ["run", "--seconds", "\(seconds)"]
+            arguments += ["--faults", faults.isEmpty ? "none" : faults.joined(separator: ",")]
         }
-        words += ["--workload", workload, "--seed", "\(seed)", "--nodes", "\(nodes)", "--rate", "\(rate)"]
-        words += ["--clients", "\(clients)"]
-        if let otherExecutable { words += ["--other-mneme", otherExecutable] }
-        if database != .mneme { words += ["--database", database.rawValue] }
-        if usesTLS { words.append("--tls") }
-        if usesNamespaces { words.append("--namespaces") }
-        if let smallDisksDataMebibytes { words += ["--small-disks", "\(smallDisksDataMebibytes)"] }
-        if let modelDirectory { words += ["--model", modelDirectory] }
-        if readsAreSerializable { words.append("--serializable-reads") }
-        if let mutant { words += ["--mutant", mutant] }
+        arguments += ["--workload", workload, "--seed", "\(seed)", "--nodes", "\(nodes)", "--rate", "\(rate)"]
+        arguments += ["--clients", "\(clients)"]
+        if let otherExecutable { arguments += ["--other-mneme", otherExecutable] }
+        if database != .mneme { arguments += ["--database", database.rawValue] }
+        if usesTLS { arguments.append("--tls") }
+        if usesNamespaces { arguments.append("--namespaces") }
+        if let smallDisksDataMebibytes { arguments += ["--small-disks", "\(smallDisksDataMebibytes)"] }
+        if let modelDirectory { arguments += ["--model", modelDirectory] }
+        if readsAreSerializable { arguments.append("--serializable-reads") }
+        if let mutant { arguments += ["--mutant", mutant] }
         if let mutantPlaces {
-            words += ["--mutant-nodes", mutantPlaces.sorted().map { "\($0 + 1)" }.joined(separator: ",")]
+            arguments += ["--mutant-nodes", mutantPlaces.sorted().map { "\($0 + 1)" }.joined(separator: ",")]
         }
-        if clientMutant { words.append("--client-mutant") }
-        if isTestBuild { words.append("--test-build") }
-        if let sabotage { words += ["--sabotage", sabotage.rawValue] }
-        return words.joined(separator: " ")
+        if clientMutant { arguments.append("--client-mutant") }
+        if isTestBuild { arguments.append("--test-build") }
+        if let sabotage { arguments += ["--sabotage", sabotage.rawValue] }
+        return arguments.joined(separator: " ")
     }
 
     func problem() -> String? {
         if usesTLS, database != .mneme { return "--tls is for Mneme only" }
         if !(1...9).contains(nodes) { return "--nodes must be 1 to 9 (got \(nodes))" }
         if !(1...86_400).contains(seconds) { return "--seconds must be 1 to 86400 (got \(seconds))" }
-        if !(1...100_000).contains(rate) { return "--rate must be 1 to 100000 operations a second (got \(rate))" }
+        if !(1...100_000).contains(rate) { return "--rate must be 1 to 100000 operations per second (got \(rate))" }
         if !(1...200).contains(clients) { return "--clients must be 1 to 200 (got \(clients))" }
         if let data = smallDisksDataMebibytes, !(1...100_000).contains(data) {
             return "--small-disks must be 1 to 100000 MiB of data (got \(data))"

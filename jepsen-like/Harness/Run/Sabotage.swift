@@ -1,29 +1,29 @@
-/// Ways in which a harness can be wrong without anybody noticing, built in on purpose.
+/// Deliberate bugs in the harness itself, of the kind that could otherwise go unnoticed.
 ///
 /// Each is off by default and must make a run fail or be inconclusive; `mneme-jepsen sabotage` checks that.
 public enum Sabotage: String, Sendable, CaseIterable {
-    /// Partitions cut nothing.
+    /// Partitions cut no links.
     case idlePartitions = "H1"
-    /// Kills go to a process that is gone.
+    /// The kill nemesis kills no process.
     case deadTargets = "H2"
     /// The disk shim is not loaded.
     case missingShim = "H3"
-    /// Judges get an empty history.
+    /// The checkers get an empty history.
     case blindJudges = "H4"
-    /// Unknown ends are written down as failures.
+    /// Unknown outcomes are recorded as failures.
     case unknownAsFailed = "H5"
-    /// Invocations are stamped when the answer is there.
+    /// Invocations are timestamped when the response arrives.
     case lateInvocations = "H6"
     /// Clients only read.
     case onlyReads = "H7"
-    /// At the end a single node is read.
+    /// The final reads use only one node.
     case oneFinalReader = "H8"
-    /// The search gives up at once.
+    /// The linearizability search gives up after ten steps.
     case tiredSearch = "H9"
-    /// Two clients share a process number.
+    /// All clients start with the same process number.
     case sharedProcess = "H10"
-    /// The comparison of nodes leaves out a node that differs.
+    /// The digest comparison leaves out one node.
     case partialDigest = "H11"
-    /// What cannot be done here counts as done.
+    /// Skipped faults count as injected.
     case skippedCountsAsDone = "H12"
 }

@@ -4,14 +4,15 @@ import HistoryCheckers
 import JSON
 import ShimState
 
-/// Puts the nodes of a run on disks that hold 2.5 times their data, and judges how they fared there.
+/// Runs the nodes on disks that hold 2.5 times their data, and checks that they cope.
 ///
-/// The data is a stock of registers, written before the first fault, plus what the workload adds. The disks grow with
-/// the database, so that the ratio stays the same however long the run is.
+/// The data consists of preloaded registers, written before the first fault, plus the workload's writes. The disks grow
+/// with the database, so that the ratio stays the same however long the run is.
 struct SmallDisks: Sendable {
     private static let valueBytes = 60_000
     private static let writerCount = 4
-    /// A leader hears of a follower's room with the next heartbeats.
+    /// How long writes may still be refused after a disk is freed. The leader learns of a follower's free space from
+    /// the next heartbeats.
     private static let graceNanoseconds: Int64 = 2_000_000_000
 
     private let mneme: MnemeDatabase
@@ -20,11 +21,11 @@ struct SmallDisks: Sendable {
     private let noise: [UInt8]
     private var stockCount: Int { stockBytes / Self.valueBytes }
 
-    /// Sets the size of the disks, before any node starts. It is nil for a run on ordinary disks.
+    /// Sets the disk sizes before any node starts. Returns nil for a run on normal disks.
     init?(_ options: RunOptions, _ bed: TestBed) throws(HarnessError) {
         guard let mebibytes = options.smallDisksDataMebibytes else { return nil }
         guard let mneme = bed.mneme, let shims = mneme.options.shims else {
-            throw HarnessError("--small-disks needs nodes of mneme under the disk shim")
+            throw HarnessError("--small-disks requires Mneme nodes that run with the disk shim")
         }
         var dice = Dice(seed: bed.seed, stream: "stock")
         self.mneme = mneme
@@ -40,14 +41,14 @@ struct SmallDisks: Sendable {
 
     private func value(_ number: Int) -> [UInt8] { Array("\(number) ".utf8) + noise }
 
-    /// - Returns: the first answer that is not a passing failure; nil when none came within half a minute.
+    /// Returns the first response that is not a transient failure, or nil if there is none within 30 seconds.
     private func ask(_ method: String, _ number: Int, _ connection: NodeConnection) async -> HTTPResponse? {
         let request = ClientRequest(
             method: method, target: "/cluster/v1/registers/stock-\(number)", body: method == "PUT" ? value(number) : nil
         )
         let deadline = ContinuousClock.now + .seconds(30)
         while ContinuousClock.now < deadline {
-            // The same value may be written twice, so whatever went wrong is tried again.
+            // Writing the same value twice is harmless, so any error is retried.
             let answer = try? await connection.send(request, within: .seconds(10))
             if let answer, answer.status < 500 || Self.isForRoom(answer.bodyText) { return answer }
             guard await pause(.milliseconds(100)) else { break }
@@ -74,7 +75,7 @@ struct SmallDisks: Sendable {
         if let refusal { throw HarnessError("the disks did not take their data, at \(refusal)", isFinding: true) }
     }
 
-    /// Lets the disks grow with the largest database until the run is over.
+    /// Grows the disks with the largest database until the run is over.
     func follow(_ bed: TestBed) async {
         var dataBytes = UInt64(stockBytes)
         while !bed.isOver, await pause(.seconds(1)) {
@@ -83,12 +84,13 @@ struct SmallDisks: Sendable {
                 let largest = { (suffix: String) in files.filter { $0.path.hasSuffix(suffix) }.map(\.bytes).max() ?? 0 }
                 dataBytes = max(dataBytes, largest("/state.db") + largest(".hnsw"))
             }
-            // Disks that stay smaller only make the run harder.
+            // If resizing fails, the disks stay smaller, which only makes the test stricter.
             try? resize(dataBytes: dataBytes)
         }
     }
 
-    /// The workload's judges look for what its clients wrote, and `Convergence` that all nodes hold the same.
+    /// Checks the history, the logs and the preloaded registers. The workload's checkers cover the clients' writes, and
+    /// `Convergence` checks that the nodes agree.
     func judge(_ bed: TestBed) async -> Judgement {
         let logs = mneme.nodes.map {
             String(decoding: FileManager.default.contents(atPath: $0.logPath) ?? Data(), as: UTF8.self)
@@ -105,11 +107,12 @@ struct SmallDisks: Sendable {
         return judgement
     }
 
-    /// Such disks have room for the whole budget, so it is used up only while another program crowds them.
+    /// Checks that writes are refused for lack of space only during a `crowded-disk` fault. At other times the disks
+    /// are large enough for the whole space budget.
     static func judge(_ events: [Event], logs: [String]) -> Judgement {
         var judgement = Judgement("small-disks")
         var (excusedUntil, refusedCount) = (Int64.min, 0)
-        for (place, event) in events.enumerated() {
+        for (position, event) in events.enumerated() {
             if event.function == CrowdedDiskNemesis.kind { excusedUntil = .max }
             if event.function == "end-\(CrowdedDiskNemesis.kind)" {
                 excusedUntil = event.nanoseconds + graceNanoseconds
@@ -117,10 +120,11 @@ struct SmallDisks: Sendable {
             guard let error = event.error, isForRoom(error) else { continue }
             refusedCount += 1
             if event.nanoseconds > excusedUntil {
-                judgement.violated("a write was refused although the budget had room: \(error)", events: [place])
+                judgement.violated("a write was refused although the budget had room: \(error)", events: [position])
             }
         }
-        // `NodeLogs` finds every end that no fault explains. Want of room is no reason even during such a fault.
+        // `NodeLogs` reports exits that no fault explains. Lack of space is not a valid reason to exit even during a
+        // fault.
         let lines = logs.flatMap { $0.split(separator: "\n") }
         for line in lines where (line.contains("stopping at once") || line.hasPrefix("Error")) && isForRoom(line) {
             judgement.violated("a node ended for want of room: \(line.prefix(400))")

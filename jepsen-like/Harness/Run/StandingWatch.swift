@@ -1,18 +1,19 @@
 import HistoryCheckers
-/// Looks at every node several times a second while a run goes, for the leader strip of the report, and compares what
-/// nodes hold whenever two are seen at one index.
-///
-/// It waits at most a second for a node's answer.
 import JSON
 import Synchronization
 
+/// Polls the status of every node several times per second during a run.
+///
+/// It records role changes for the report's leadership chart, and compares state digests whenever two nodes are seen at
+/// the same applied index. It waits at most one second for a node's response.
 public final class StandingWatch: Sendable {
     private static let interval = Duration.milliseconds(250)
-    /// Beyond this, what clients waited for may have been their own process.
+    /// If the harness's own timers are later than this, client latencies may be due to the harness instead of the
+    /// cluster.
     private static let lagMax = Duration.milliseconds(200)
     private struct State {
         var last: [String: Standing] = [:]
-        /// Digest by applied index, with the node that had it first.
+        /// The digest at each applied index, with the node that reported it first.
         var digests: [UInt64: (digest: String, node: String)] = [:]
         var compared = 0
         var differences: [String] = []
@@ -23,48 +24,52 @@ public final class StandingWatch: Sendable {
 
     public init(bed: TestBed) { self.bed = bed }
 
+    /// Polls until the run is over or the task is cancelled.
     public func run() async {
         while !bed.isOver {
-            for standing in await bed.database.standings() {
-                if let standing { note(standing) }
+            for status in await bed.database.standings() {
+                if let status { note(status) }
             }
             let begun = ContinuousClock.now
             guard await pause(Self.interval) else { return }
-            // How late a timer comes says whether this process gets the processor when it wants it.
+            // Timer lateness shows whether this process is short of CPU time.
             let lag = ContinuousClock.now - begun - Self.interval
             state.withLock { $0.longestLag = max($0.longestLag, lag) }
         }
     }
 
-    private func note(_ standing: Standing) {
+    private func note(_ status: Standing) {
         let hasChanged = state.withLock { state -> Bool in
-            if let digest = standing.digest, standing.applied > 0 {
-                if let other = state.digests[standing.applied] {
-                    if other.node != standing.node { state.compared += 1 }
+            if let digest = status.digest, status.applied > 0 {
+                if let other = state.digests[status.applied] {
+                    if other.node != status.node { state.compared += 1 }
                     if other.digest != digest {
                         state.differences.append(
-                            "at index \(standing.applied) node \(standing.node) and node \(other.node) hold different states"
+                            """
+                            at index \(status.applied) node \(status.node) and node \(other.node) hold different states
+                            """
                         )
                     }
                 } else {
-                    state.digests[standing.applied] = (digest, standing.node)
+                    state.digests[status.applied] = (digest, status.node)
                 }
             }
-            let last = state.last.updateValue(standing, forKey: standing.node)
-            return last?.role != standing.role || last?.term != standing.term
+            let last = state.last.updateValue(status, forKey: status.node)
+            return last?.role != status.role || last?.term != status.term
         }
         guard hasChanged else { return }
         bed.recorder.nemesis(
             "status",
             [
-                "node": .string(standing.node), "role": .string(standing.role), "term": .integer(Int64(standing.term)),
-                "commit": .integer(Int64(standing.committed)), "applied": .integer(Int64(standing.applied)),
+                "node": .string(status.node), "role": .string(status.role), "term": .integer(Int64(status.term)),
+                "commit": .integer(Int64(status.committed)), "applied": .integer(Int64(status.applied)),
             ])
-        if standing.isLeader {
-            bed.recorder.nemesis("leader", ["node": .string(standing.node), "term": .integer(Int64(standing.term))])
+        if status.isLeader {
+            bed.recorder.nemesis("leader", ["node": .string(status.node), "term": .integer(Int64(status.term))])
         }
     }
 
+    /// Reports any nodes that had different digests at the same applied index.
     public func judge() -> Judgement {
         var judgement = Judgement("states")
         let state = state.withLock { $0 }
@@ -78,7 +83,8 @@ public final class StandingWatch: Sendable {
         return judgement
     }
 
-    /// Said beside the verdicts and no doubt of any: whether a promise held does not depend on how fast clients were.
+    /// Returns a warning if the harness lagged. It does not make the run inconclusive, because correctness does not
+    /// depend on client speed.
     static func remark(onLag lag: Duration) -> String? {
         guard lag > lagMax else { return nil }
         return "not to be relied on: this process itself had to wait \(lag.milliseconds) ms for a processor"

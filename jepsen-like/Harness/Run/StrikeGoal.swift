@@ -1,22 +1,23 @@
-/// A run that goes on until so many faults are proven, and not for a time.
+/// A stop condition that ends a run after a number of proven faults instead of after a fixed time.
 ///
-/// The run must end even if nothing can be proven, but it does not pass with fewer faults than its goal.
+/// The run ends even if no fault can be proven, but it does not pass with fewer proven faults than the goal.
 public struct StrikeGoal: Hashable, Sendable {
-    /// A fault may come at a moment at which it does no harm. Where every second one does none, something is wrong.
+    /// The number of attempts allowed per proven fault. A fault can happen to have no effect, but if half of them have
+    /// none, something is wrong.
     private static let strikesForEach = 2
 
-    /// Faults with evidence that they happened.
+    /// The required number of faults with evidence that they took effect.
     public var proven: Int
 
     public init(proven: Int) { self.proven = proven }
 
     func isOpen(after results: [String: FaultSchedule.Tally]) -> Bool {
         let all = Self.sum(results)
-        // Divided, because a product may be too large for a number.
+        // Divide instead of multiplying, which could overflow.
         return all.proven < proven && all.strikes / Self.strikesForEach < proven
     }
 
-    /// What is missing; nil when nothing is.
+    /// Describes the shortfall, or returns nil if the goal was reached.
     func doubt(after results: [String: FaultSchedule.Tally]) -> String? {
         let all = Self.sum(results)
         guard all.proven < proven else { return nil }

@@ -1,10 +1,8 @@
 import HistoryCheckers
-/// Everything that the parts of one run share.
-///
-/// It also tells them when the run is over. A test bed serves only one run.
 import JSON
 import Synchronization
 
+/// The state that the clients, nemeses and monitors of one run share, including the signals that the run is ending.
 public final class TestBed: Sendable {
     public let database: any Database
     public let recorder: Recorder
@@ -12,9 +10,9 @@ public final class TestBed: Sendable {
     public let seed: UInt64
     public let directory: String
     public let sabotage: Sabotage?
-    /// Clients have a bug on purpose: they take a lost answer for a failure.
+    /// Whether the clients have a deliberate bug: they treat a lost response as a failure.
     public let isClientBroken: Bool
-    /// The stores beside the cluster, of a workload that has some.
+    /// The stores that federate with the cluster, if the workload has any.
     public let mesh: StoreMesh?
     private let over = Atomic<Bool>(false)
     private let calm = Atomic<Bool>(false)
@@ -34,27 +32,30 @@ public final class TestBed: Sendable {
         self.directory = directory
     }
 
-    /// The last fault is over: clients end what they do and begin nothing new.
+    /// Whether the fault phase is over. Clients then finish their current operation and start no new one.
     public var isCalm: Bool { calm.load(ordering: .relaxed) }
     public func calmDown() { calm.store(true, ordering: .relaxed) }
-    /// Nobody looks at the cluster any more.
+    /// Whether the run is over, including its final reads.
     public var isOver: Bool { over.load(ordering: .relaxed) }
+    /// Signals the clients and monitors that the run is over.
     public func end() {
         calmDown()
         over.store(true, ordering: .relaxed)
     }
 
-    /// A number that nobody else in this run gets: values that are unique say which write they came from.
+    /// Returns a number that is unique within the run. Unique values show which write a read observed.
     public func uniqueNumber() -> Int { numbers.wrappingAdd(1, ordering: .relaxed).oldValue }
 
-    // MARK: what clients know of each other's work
+    // MARK: State shared between clients
 
-    /// Things made during the run, by kind, such as ids of memories.
+    /// Values that clients have shared during the run, such as memory ids, keyed by kind.
     private let made = Mutex<[String: [JSONValue]]>([:])
 
+    /// Shares a value with the other clients under the given kind.
     public func remember(_ kind: String, _ value: JSONValue) { made.withLock { $0[kind, default: []].append(value) } }
+    /// Returns all shared values of a kind, oldest first.
     public func remembered(_ kind: String) -> [JSONValue] { made.withLock { $0[kind] ?? [] } }
-    /// One of the last `among`, by chance; nil when there is none yet.
+    /// Returns a random one of the last `among` values of a kind, or nil if there is none yet.
     public func recent(_ kind: String, among: Int, _ dice: inout Dice) -> JSONValue? {
         made.withLock { made in
             let all = made[kind] ?? []
@@ -63,7 +64,7 @@ public final class TestBed: Sendable {
         }
     }
 
-    // MARK: receivers
+    // MARK: Webhook receivers
 
     private let receivers = Mutex<[HookReceiver]>([])
     func keep(_ receiver: HookReceiver) { receivers.withLock { $0.append(receiver) } }
@@ -71,6 +72,6 @@ public final class TestBed: Sendable {
         for receiver in receivers.withLock({ $0 }) { await receiver.stop() }
     }
 
-    /// The database by its own name, for workloads and faults that only it knows.
+    /// The database if it is Mneme, for workloads and faults that support only Mneme.
     public var mneme: MnemeDatabase? { database as? MnemeDatabase }
 }

@@ -1,18 +1,18 @@
-/// What a run was about: the executables by version and content, and the kernel below them.
+/// Identifies what a run tested: the executables by version and hash, and the kernel.
 ///
-/// This goes into the first line of a history. Paths are left out, since they mean nothing on another machine.
+/// This goes into the header line of a history. Paths are left out, because they mean nothing on another machine.
 enum TestedBuilds {
-    /// Of the SHA-256 of an executable.
+    /// The number of hex digits kept from an executable's SHA-256.
     private static let digestLength = 16
 
-    /// One text for each build in the cluster.
+    /// Returns one description for each build in the cluster.
     static func names(_ options: RunOptions) async throws(HarnessError) -> [String] {
         if options.database == .etcd {
             do throws(HarnessError) {
-                let said = try await SystemCommand.run(["etcd", "--version"])
-                return [String(said.prefix { $0 != "\n" })]
+                let output = try await SystemCommand.run(["etcd", "--version"])
+                return [String(output.prefix { $0 != "\n" })]
             } catch {
-                throw HarnessError("\(error); Debian's package etcd-server has it")
+                throw HarnessError("\(error); install the Debian package etcd-server")
             }
         }
         var names: [String] = []

@@ -2,21 +2,24 @@ import Client
 import HistoryCheckers
 import JSON
 
-/// One client: one operation at a time, each noted before it is sent and after it is answered.
+/// One client. It performs one operation at a time, and records each invocation and completion in the history.
 ///
-/// After an operation of unknown outcome the client takes a new process number, because that operation may still be
-/// under way. It never retries by itself.
+/// After an operation with an unknown outcome the client takes a new process number, because that operation may still
+/// be in flight. It never retries implicitly.
 public struct Worker: Sendable {
     public let bed: TestBed
     public let number: Int
     public private(set) var process: Int
-    /// The node that this client is beside; one that roams chooses anew for each operation.
+    /// The index of the node that this client uses. A roaming client picks a random node for each operation instead.
     public private(set) var home: Int
     public private(set) var roams: Bool
     public var dice: Dice
     private let workerCount: Int
     private var connections: [Int: NodeConnection] = [:]
 
+    /// - Parameters:
+    ///   - count: The total number of clients, which keeps their process numbers distinct.
+    ///   - roams: Whether the client picks a random node for each operation.
     public init(bed: TestBed, number: Int, of count: Int, roams: Bool) {
         self.bed = bed
         self.number = number
@@ -27,11 +30,11 @@ public struct Worker: Sendable {
         dice = Dice(seed: bed.seed, stream: "worker \(number)")
     }
 
-    /// Asks a node and notes both ends.
+    /// Performs an operation on a node, and records its invocation and completion.
     /// - Parameters:
-    ///   - input: what goes into the history as asked for.
-    ///   - place: of the node; nil asks the one that this client is beside.
-    ///   - shown: makes the noted result of the answer; as it is by default.
+    ///   - input: The value recorded with the invocation.
+    ///   - nodeIndex: The node to use, or nil to let the client choose.
+    ///   - summarize: Converts a successful result to the value that is recorded. By default it is recorded unchanged.
     @discardableResult
     public mutating func perform(
         _ function: String, key: String? = nil, _ input: JSONValue = .null, at place: Int? = nil,
@@ -44,8 +47,8 @@ public struct Worker: Sendable {
         }
     }
 
-    /// The same for whatever is asked.
-    /// - Parameter node: as the history names it.
+    /// Performs and records an operation whose target need not be a node of the cluster.
+    /// - Parameter node: The target's name in the history.
     @discardableResult
     mutating func perform(
         _ function: String, key: String? = nil, _ input: JSONValue = .null, named node: String,
@@ -77,16 +80,18 @@ public struct Worker: Sendable {
         return answer
     }
 
+    /// Returns the index of the node for the next operation: a random one if the client roams, and otherwise `home`.
     public mutating func nextPlace() -> Int {
         roams ? Int.random(in: 0..<bed.database.founderCount, using: &dice) : home
     }
 
-    /// Stays beside this node from now on.
+    /// Pins the client to this node.
     mutating func settle(at place: Int) { (home, roams) = (place, false) }
 
-    /// Goes to another node for good.
+    /// Moves the client to a random new home node.
     public mutating func move() { home = Int.random(in: 0..<bed.database.founderCount, using: &dice) }
 
+    /// Returns this client's connection to a node, creating it on first use.
     public mutating func connection(to place: Int) -> NodeConnection {
         if let connection = connections[place] { return connection }
         let connection = NodeConnection(bed.database.endpoint(of: place))

@@ -1,11 +1,11 @@
-/// Why a named case did not end as it should.
+/// The reason why a named case did not pass.
 ///
-/// Either a promise was broken or the situation did not come about. The latter is no pass: what was not provoked was
-/// not tested.
+/// Either a guarantee was violated, or the case failed to set up its situation. The latter is not a pass, because
+/// nothing was tested.
 public enum CaseFailure: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The cluster did what it must not do.
+    /// The cluster violated a guarantee.
     case broken(String)
-    /// The interleaving that the case is about did not happen, or the harness failed.
+    /// The interleaving under test did not occur, or the harness failed.
     case unprovoked(String)
 
     public var description: String {
@@ -15,7 +15,7 @@ public enum CaseFailure: Error, Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Runs something of the harness. Its failure says nothing about the cluster, unless it is a finding.
+    /// Runs harness code, and converts its error to `broken` if it is a finding and to `unprovoked` otherwise.
     static func harness<Value>(
         _ body: () async throws(HarnessError) -> Value
     ) async throws(CaseFailure) -> Value {

@@ -2,25 +2,25 @@ import Client
 import HistoryCheckers
 import JSON
 
-/// A client beside one node.
+/// A client of one node in a named case.
 ///
-/// Each request is recorded in the history and has its own connection, so that two can be under way at once. A write is
-/// repeated only on request.
+/// Each request is recorded in the history and has its own connection, so that requests can be concurrent. Only the
+/// `UntilKnown` methods retry a write.
 struct CaseNode: Sendable {
-    /// Longer than any node takes to say that it cannot.
+    /// Longer than a node takes to report that it cannot serve a request.
     private static let answerLimit = Duration.seconds(15)
     private static let patience = Duration.seconds(20)
     static let namespace = "cases"
 
-    /// A, B, C or D.
+    /// The node's name in the case: A, B, C or D.
     let name: String
     let place: Int
     let bed: TestBed
 
     /// - Parameters:
-    ///   - path: with its query.
-    ///   - key: makes a write one that can be repeated.
-    ///   - limit: after which the client goes away.
+    ///   - path: The request path, including its query.
+    ///   - key: The idempotency key, which makes a write safe to retry.
+    ///   - limit: The time after which the client gives up.
     func send(
         _ method: String, _ path: String, _ body: JSONValue? = nil, headers: [String: String] = [:],
         key: String? = nil, within limit: Duration = CaseNode.answerLimit
@@ -35,14 +35,15 @@ struct CaseNode: Sendable {
         let begun = ContinuousClock.now
         let reply = CaseReply("\(method) \(path) at \(name)", begun: begun, await exchange(request, limit))
         event.kind = reply.isSuccess ? .ok : reply.status == nil || reply.status == 503 ? .info : .fail
-        (event.value, event.index) = (reply.body, reply.index)
+        event.value = reply.body
+        event.index = reply.index
         if !reply.isSuccess { event.error = reply.summary }
         bed.recorder.note(event)
         return reply
     }
 
     private func exchange(_ request: ClientRequest, _ limit: Duration) async -> Result<HTTPResponse, ExchangeError> {
-        // After Ctrl-C nothing new is begun, so that the case ends soon.
+        // Send no new requests after Ctrl-C, so that the case ends quickly.
         guard !Task.isCancelled else { return .failure(.connectFailed("the run was interrupted")) }
         do throws(ExchangeError) {
             return .success(try await NodeConnection(bed.database.endpoint(of: place)).send(request, within: limit))
@@ -51,26 +52,26 @@ struct CaseNode: Sendable {
         }
     }
 
-    /// A write that is sent again, under the same key, until the cluster says what became of it.
+    /// Retries a write with the same idempotency key until its outcome is known.
     func sendUntilKnown(
         _ method: String, _ path: String, _ body: JSONValue? = nil, key: String
     ) async -> CaseReply {
         await patiently { await send(method, path, body, key: key) }
     }
 
-    private func patiently(_ ask: () async -> CaseReply) async -> CaseReply {
+    private func patiently(_ attempt: () async -> CaseReply) async -> CaseReply {
         let deadline = ContinuousClock.now + CaseNode.patience
         while true {
-            let reply = await ask()
+            let reply = await attempt()
             guard reply.isTemporary, ContinuousClock.now < deadline, await pause(.milliseconds(50)) else {
                 return reply
             }
         }
     }
 
-    // MARK: memories
+    // MARK: Memories
 
-    /// - Parameter fields: beside title and namespace.
+    /// - Parameter fields: Additional fields of the memory, which override the defaults.
     func store(
         _ title: String, _ fields: JSONValue = [:], key: String? = nil, within limit: Duration = CaseNode.answerLimit
     ) async -> CaseReply {
@@ -89,7 +90,7 @@ struct CaseNode: Sendable {
         return .object(body)
     }
 
-    /// - Returns: the id of a memory that was certainly stored.
+    /// Stores a memory and returns its id. Throws unless the node responds with 201.
     func create(_ title: String, _ fields: JSONValue = [:]) async throws(CaseFailure) -> String {
         let reply = try await store(title, fields).expect(201)
         guard let id = reply["id"].stringValue else { throw .broken("\(reply.question) gave no id: \(reply.summary)") }
@@ -102,38 +103,38 @@ struct CaseNode: Sendable {
 
     func delete(_ id: String) async -> CaseReply { await send("DELETE", "/api/v1/memories/\(id)") }
 
-    // MARK: reads
+    // MARK: Reads
 
-    /// Reads, and asks again while nobody can answer. What the node has at the moment comes at once.
+    /// Reads at the given consistency level, and retries temporary failures. A stale read is sent only once.
     func read(_ path: String, _ level: ReadLevel = .linearizable) async -> CaseReply {
         let headers = ["X-Consistency": level.rawValue]
         if level == .stale { return await send("GET", path, headers: headers) }
         return await patiently { await send("GET", path, headers: headers) }
     }
 
-    /// - Returns: a member of the answer, null where there is nothing, or the words of a failure.
+    /// Returns a field of the response. Returns null for a 404, and the error text for any other failure.
     func value(_ path: String, _ key: String, _ level: ReadLevel = .linearizable) async -> JSONValue {
         let reply = await read(path, level)
         if reply.status == 404 { return .null }
         return reply.status == 200 ? reply[key] : .string(reply.summary)
     }
 
-    /// - Parameter field: nil gives the whole memory.
-    /// - Returns: null when there is no such memory.
+    /// - Parameter field: The field to return, or nil for the whole memory.
+    /// - Returns: Null if the memory does not exist.
     func memory(_ id: String, _ field: String? = nil, _ level: ReadLevel = .linearizable) async -> JSONValue {
         let found = await value("/api/v1/memories/\(id)", "memory", level)
         guard let field, found.objectValue != nil else { return found }
         return found[field] ?? .null
     }
 
-    /// Some members of a memory, as a list.
+    /// Returns the given fields of a memory as an array.
     func memory(_ id: String, _ fields: [String]) async -> JSONValue {
         let found = await memory(id)
         guard found.objectValue != nil else { return found }
         return .array(fields.map { found[$0] ?? .null })
     }
 
-    /// Titles of all memories of a namespace, in order.
+    /// Returns the sorted titles of all memories in a namespace.
     func titles(in namespace: String = CaseNode.namespace, _ level: ReadLevel = .linearizable) async -> JSONValue {
         let rows = await value("/api/v1/memories?limit=1000&namespace=\(namespace)", "memories", level)
         guard let rows = rows.arrayValue else { return rows }

@@ -1,21 +1,21 @@
 import Client
 import JSON
 
-/// What one request of a case came to.
+/// The result of one request in a named case.
 ///
-/// A missing answer does not count as a refusal.
+/// A missing response does not count as a refusal.
 struct CaseReply: Sendable {
-    /// Method, path and node, for messages.
+    /// The method, path and node, for use in messages.
     let question: String
-    /// nil: no answer came.
+    /// The HTTP status, or nil if there was no response.
     let status: Int?
-    /// Null when there is none, or none in JSON.
+    /// The JSON body, or null if there is none.
     let body: JSONValue
-    /// The answer as it came, or why none did.
+    /// The raw body, or the reason why there was no response.
     let text: String
-    /// Where in the log it was decided, or what it was read at.
+    /// The log index at which the write was applied or the read was served.
     let index: UInt64?
-    /// Of the row.
+    /// The row's version, from the ETag.
     let version: UInt64?
     let begun: ContinuousClock.Instant
     let ended: ContinuousClock.Instant
@@ -30,27 +30,31 @@ struct CaseReply: Sendable {
         case .success(let response):
             status = response.status
             text = response.bodyText
-            // Plain text is an answer too; `text` has it.
+            // A body that is not JSON is still available in `text`.
             body = JSONValue(bytes: response.bodyBytes) ?? .null
             index = MnemeDatabase.index(response)
             version = MnemeDatabase.version(response)
         case .failure(let error):
-            (status, body, text, index, version) = (nil, .null, error.description, nil, nil)
+            status = nil
+            body = .null
+            text = error.description
+            index = nil
+            version = nil
         }
     }
 
     var isSuccess: Bool { status.map { (200..<300).contains($0) } ?? false }
-    /// Asking again makes sense: nobody could answer at that moment.
+    /// Whether the request is worth retrying, because there was no response or a 503.
     var isTemporary: Bool { status == nil || status == 503 }
     var summary: String { "\(status.map(String.init) ?? "no answer") \(text.prefix(200))" }
 
-    /// A member of the body; null when it is not there.
+    /// Returns a field of the body, or null if it is missing.
     subscript(key: String) -> JSONValue { body[key] ?? .null }
 
-    /// Two requests were under way together.
+    /// Returns whether the two requests were concurrent.
     func overlaps(_ other: CaseReply) -> Bool { begun < other.ended && other.begun < ended }
 
-    /// - Throws: `broken` when the status is another one.
+    /// - Throws: `broken` if the status differs.
     @discardableResult
     func expect(_ wanted: Int) throws(CaseFailure) -> CaseReply {
         guard status == wanted else { throw .broken("\(question): expected \(wanted), saw \(summary)") }

@@ -1,18 +1,16 @@
 import ClusterTools
 import HistoryCheckers
-/// Plays one named case on a cluster of its own.
-///
-/// A case fails if its nodes differ afterwards. Nothing is left behind but the evidence of a failed case.
 import JSON
 import Posix
 
+/// The outcome of one named case.
 public struct CaseResult: Sendable {
     public var number: String
-    /// nil: the promise was held.
+    /// Nil if the case passed.
     public var failure: CaseFailure?
-    /// Of the case itself, without the start of the cluster.
+    /// The duration of the case, excluding the start of the cluster.
     public var milliseconds: Int64
-    /// How often it was played, each time on a new cluster, until the situation came about.
+    /// The number of attempts, each on a new cluster, that were needed to set up the situation.
     public var tries = 1
 
     public init(number: String, failure: CaseFailure?, milliseconds: Int64) {
@@ -22,18 +20,22 @@ public struct CaseResult: Sendable {
     }
 }
 
+/// Runs one named case on a new cluster.
+///
+/// A case also fails if the nodes differ afterwards. The nodes' data is kept only as evidence of a failed case.
 public struct CaseRun: Sendable {
     private static let settleLimit = Duration.seconds(60)
 
     private let scenario: NamedCase
     private let options: RunOptions
 
-    /// - Parameter options: directory, executable, libraries and seed are used.
+    /// - Parameter options: Only `directory`, `executable`, `libraries`, `seed` and `keepsData` are used.
     public init(_ scenario: NamedCase, _ options: RunOptions) {
         self.scenario = scenario
         self.options = options
     }
 
+    /// Starts the cluster, runs the case and cleans up. Throws only if the harness itself fails.
     public func run() async throws(HarnessError) -> CaseResult {
         let data = options.directory + "/data"
         try RunDirectory.remove(data)
@@ -51,12 +53,12 @@ public struct CaseRun: Sendable {
         } catch {
             outcome = .failure(error)
         }
-        // Of a case that did not hold the data is evidence; of one that was interrupted it is litter.
+        // Keep the nodes' data as evidence if the case did not pass, unless it was interrupted.
         var isEvidence = !Task.isCancelled
         if case .success(let result) = outcome, result.failure == nil { isEvidence = false }
         if !isEvidence, !options.keepsData { try RunDirectory.remove(data) }
         guardian.dismiss()
-        // A cluster that does not even come up breaks a promise too, though there was nothing to play on.
+        // A cluster that fails to start is a violation too, although the case never ran.
         if case .failure(let error) = outcome, error.isFinding {
             return CaseResult(number: scenario.number, failure: .broken(error.description), milliseconds: 0)
         }
@@ -78,9 +80,9 @@ public struct CaseRun: Sendable {
         let bed = TestBed(
             database: database, recorder: recorder, guardian: guardian, seed: options.seed,
             directory: options.directory + "/data")
-        let founders = Array(0..<scenario.founders)
-        for place in founders { try await database.start(place) }
-        try await database.settled(founders, within: Self.settleLimit)
+        let initialMembers = Array(0..<scenario.founders)
+        for place in initialMembers { try await database.start(place) }
+        try await database.settled(initialMembers, within: Self.settleLimit)
         let stage = CaseStage(bed: bed, mneme: database)
         let begun = ContinuousClock.now
         let failure = await play(stage)
@@ -92,14 +94,14 @@ public struct CaseRun: Sendable {
         switch result.failure {
         case .broken: break
         case nil, .unprovoked:
-            // That a situation did not come about excuses no crash on the way there.
+            // A crash or wire violation counts even if the case failed to set up its situation.
             if let violation = await Self.violation(database) { result.failure = .broken(violation) }
         }
         try recorder.finish(["failure": result.failure.map { .string($0.description) } ?? .null])
         return result
     }
 
-    /// After Ctrl-C the nodes die at once, and with them whatever the case waits for.
+    /// Runs the case. On Ctrl-C the nodes are killed immediately, which ends any request that the case is waiting for.
     private func play(_ stage: CaseStage) async -> CaseFailure? {
         await withTaskCancellationHandler {
             do throws(CaseFailure) {
@@ -113,7 +115,7 @@ public struct CaseRun: Sendable {
         }
     }
 
-    /// Whatever the case was about: in the end all nodes hold the same, down to the last row.
+    /// Heals the cluster and checks that all nodes hold identical rows, which every case requires.
     private static func compare(_ stage: CaseStage) async throws(CaseFailure) {
         let mneme = stage.mneme
         await stage.heal()
@@ -133,7 +135,7 @@ public struct CaseRun: Sendable {
         if let difference = report.differences.first { throw .broken("the nodes differ afterwards: \(difference)") }
     }
 
-    /// What the messages between the nodes prove wrong, or a node that crashed.
+    /// Returns the first violation seen on the wire or in the nodes' logs and exits.
     private static func violation(_ mneme: MnemeDatabase) async -> String? {
         if let violation = await mneme.proxy?.violations().first { return violation }
         return NodeLogs.judge(mneme.nodes).violations.first?.text

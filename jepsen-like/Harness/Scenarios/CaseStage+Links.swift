@@ -1,8 +1,6 @@
-/// What the cases do to messages between nodes.
-///
-/// The fault proxy does the work. Each link has a direction.
+/// Network faults for the named cases. They are injected by the fault proxy, separately for each direction.
 extension CaseStage {
-    /// Nothing passes between the two sides any more, in either direction.
+    /// Drops all messages between the two sides, in both directions.
     func cut(_ left: [CaseNode], from right: [CaseNode]) async {
         var links: [Link] = []
         for one in left {
@@ -11,16 +9,16 @@ extension CaseStage {
         await set(links, LinkRule(cut: .drop))
     }
 
-    /// One node alone.
+    /// Cuts one node off from all others.
     func isolate(_ node: CaseNode) async { await cut([node], from: nodes.filter { $0.place != node.place }) }
 
-    /// Messages in this direction are lost.
+    /// Drops messages in this direction.
     func drop(from: CaseNode, to: CaseNode) async { await set([Link(from.place, to.place)], LinkRule(cut: .drop)) }
 
-    /// Messages in this direction wait, and arrive late when the links are healed.
+    /// Holds messages in this direction, and delivers them when the links are healed.
     func hold(from: CaseNode, to: CaseNode) async { await set([Link(from.place, to.place)], LinkRule(cut: .hold)) }
 
-    /// Every message takes this long, so that requests to two nodes are under way together.
+    /// Delays every message, so that requests to two nodes overlap.
     func slowDown(milliseconds: Int) async {
         var rule = LinkRule()
         rule.delayMilliseconds = milliseconds...milliseconds
@@ -29,7 +27,7 @@ extension CaseStage {
 
     func heal() async { await mneme.proxy?.healAll() }
 
-    /// Messages that got through in this direction since the cluster was started.
+    /// Returns the number of messages forwarded in this direction since the cluster started.
     func passed(from: CaseNode, to: CaseNode) async -> Int {
         await mneme.proxy?.counters()[Link(from.place, to.place)]?.forwarded ?? 0
     }

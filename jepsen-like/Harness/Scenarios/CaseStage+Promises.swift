@@ -1,46 +1,45 @@
 import JSON
 
-/// What the cases demand.
-///
-/// The checks ask every node, and report what was expected and what was seen.
+/// Assertions for the named cases. A failure reports the expected and the actual value.
 extension CaseStage {
-    /// A promise about one answer.
+    /// Asserts that a value is as expected, and throws `broken` otherwise.
     func expect(_ what: String, _ seen: JSONValue, is expected: JSONValue) throws(CaseFailure) {
         guard seen == expected else {
             throw .broken("\(what): expected \(expected.text.prefix(300)), saw \(seen.text.prefix(300))")
         }
     }
 
-    /// The situation that the case is about; without it the case proves nothing.
-    func provoked(_ what: String, _ isSo: Bool) throws(CaseFailure) {
-        guard isSo else { throw .unprovoked(what) }
+    /// Verifies that the case has set up its situation, and throws `unprovoked` otherwise, because the case would prove
+    /// nothing.
+    func provoked(_ what: String, _ condition: Bool) throws(CaseFailure) {
+        guard condition else { throw .unprovoked(what) }
     }
 
-    /// Reads through every running node at the same time.
-    /// - Returns: what all of them say.
-    /// - Throws: `broken` when two say different things.
+    /// Reads from every running node concurrently, and asserts that they agree.
+    /// - Returns: The common value.
+    /// - Throws: `broken` if two nodes return different values.
     @discardableResult
     func everywhere(
         _ what: String, _ read: @escaping @Sendable (CaseNode) async -> JSONValue
     ) async throws(CaseFailure) -> JSONValue {
-        let asked = running
-        let seen = await atOnce(asked, read)
+        let queried = running
+        let seen = await atOnce(queried, read)
         guard let first = seen.first else { throw .unprovoked("no node runs") }
         guard seen.allSatisfy({ $0 == first }) else {
-            throw .broken("\(what): expected the same on every node, saw \(Self.list(asked, seen))")
+            throw .broken("\(what): expected the same on every node, saw \(Self.list(queried, seen))")
         }
         return first
     }
 
-    /// Reads through every running node at the same time; all have to give this answer.
+    /// Reads from every running node concurrently, and asserts that each returns the expected value.
     func everywhere(
         _ what: String, is expected: JSONValue, _ read: @escaping @Sendable (CaseNode) async -> JSONValue
     ) async throws(CaseFailure) {
-        let asked = running
-        let seen = await atOnce(asked, read)
+        let queried = running
+        let seen = await atOnce(queried, read)
         guard !seen.isEmpty, seen.allSatisfy({ $0 == expected }) else {
             throw .broken(
-                "\(what): expected \(expected.text.prefix(300)) on every node, saw \(Self.list(asked, seen))")
+                "\(what): expected \(expected.text.prefix(300)) on every node, saw \(Self.list(queried, seen))")
         }
     }
 

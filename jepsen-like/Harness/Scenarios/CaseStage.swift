@@ -3,12 +3,12 @@ import Foundation
 import JSON
 import ShimState
 
-/// The cluster that a case plays on, and what can be done to it.
+/// The cluster on which a named case runs, with controls for its leader, processes and clocks.
 ///
-/// It controls who leads, which nodes run and what their clocks show. A call returns only once it has taken effect.
+/// A call returns only after it has taken effect.
 struct CaseStage: Sendable {
     private static let patience = Duration.seconds(20)
-    /// For what a cluster has to come to: far longer than a slow machine needs.
+    /// The timeout for outcomes that the cluster guarantees. It is far longer than a slow machine needs.
     private static let promiseLimit = Duration.seconds(30)
     private static let startLimit = Duration.seconds(60)
 
@@ -19,7 +19,7 @@ struct CaseStage: Sendable {
     var a: CaseNode { nodes[0] }
     var b: CaseNode { nodes[1] }
     var c: CaseNode { nodes[2] }
-    /// Only where a case asked for a fourth node.
+    /// Available only in cases with a fourth node.
     var d: CaseNode { nodes[3] }
     var running: [CaseNode] { nodes.filter { mneme.nodes[$0.place].isRunning } }
 
@@ -29,65 +29,66 @@ struct CaseStage: Sendable {
         nodes = zip(["A", "B", "C", "D"], mneme.nodes.indices).map { CaseNode(name: $0, place: $1, bed: bed) }
     }
 
-    /// Asks again and again until the situation is there that the case is about.
-    /// - Throws: `unprovoked` when it takes longer than `limit`.
+    /// Polls until a condition that the case needs for its setup holds.
+    /// - Throws: `unprovoked` if that takes longer than `limit`.
     func until(
-        _ what: String, within limit: Duration = CaseStage.patience, _ isSo: () async throws(CaseFailure) -> Bool
+        _ what: String, within limit: Duration = CaseStage.patience, _ condition: () async throws(CaseFailure) -> Bool
     ) async throws(CaseFailure) {
-        guard try await comes(within: limit, isSo) else {
+        guard try await comes(within: limit, condition) else {
             throw .unprovoked("it did not come to this within \(limit): \(what)")
         }
     }
 
-    /// Asks again and again for what the cluster promises to come to by itself.
-    /// - Throws: `broken` when it takes longer than `limit`.
+    /// Polls until a condition holds that the cluster guarantees to reach by itself.
+    /// - Throws: `broken` if that takes longer than `limit`.
     func eventually(
-        _ what: String, within limit: Duration = CaseStage.promiseLimit, _ isSo: () async throws(CaseFailure) -> Bool
+        _ what: String, within limit: Duration = CaseStage.promiseLimit,
+        _ condition: () async throws(CaseFailure) -> Bool
     ) async throws(CaseFailure) {
-        guard try await comes(within: limit, isSo) else {
-            // Whoever is interrupted did not wait long enough to blame anybody.
+        guard try await comes(within: limit, condition) else {
+            // An interrupted wait was too short to count as a violation.
             if Task.isCancelled { throw .unprovoked("interrupted while waiting for this: \(what)") }
             throw .broken("expected within \(limit), and it did not come to it: \(what)")
         }
     }
 
     private func comes(
-        within limit: Duration, _ isSo: () async throws(CaseFailure) -> Bool
+        within limit: Duration, _ condition: () async throws(CaseFailure) -> Bool
     ) async throws(CaseFailure) -> Bool {
         let deadline = ContinuousClock.now + limit
-        while try await !isSo() {
+        while try await !condition() {
             guard ContinuousClock.now < deadline, await pause(.milliseconds(20)) else { return false }
         }
         return true
     }
 
-    /// Does it to all at once; results in their order.
+    /// Runs the closure on all items concurrently, and returns the results in the items' order.
     func atOnce<Item: Sendable, Value: Sendable>(
         _ items: [Item], _ body: @escaping @Sendable (Item) async -> Value
     ) async -> [Value] {
         await withTaskGroup(of: (Int, Value).self) { group in
-            for (place, item) in items.enumerated() { group.addTask { (place, await body(item)) } }
+            for (position, item) in items.enumerated() { group.addTask { (position, await body(item)) } }
             var found: [(Int, Value)] = []
             for await value in group { found.append(value) }
             return found.sorted { $0.0 < $1.0 }.map(\.1)
         }
     }
 
-    // MARK: leadership
+    // MARK: Leadership
 
-    /// Makes a node the leader.
+    /// Transfers leadership to the node and waits until it leads.
     func lead(_ node: CaseNode) async throws(CaseFailure) {
         try await until("\(node.name) leads") { () async throws(CaseFailure) in
             if await mneme.leader() == node.place { return true }
-            // A refusal, for instance during an election, is answered by the next look.
+            // If the transfer is refused, for example during an election, the next poll retries it.
             _ = await node.send("POST", "/cluster/v1/transfer", ["to": .integer(Int64(node.place + 1))])
             return false
         }
     }
 
-    // MARK: processes
+    // MARK: Processes
 
-    /// kill -9: what was in its memory, such as messages that wait, is gone.
+    /// Kills the node with SIGKILL. It loses its in-memory state, such as queued messages.
     func kill(_ node: CaseNode) async throws(CaseFailure) {
         try await CaseFailure.harness { () async throws(HarnessError) in _ = try await mneme.nodes[node.place].kill() }
     }
@@ -97,17 +98,17 @@ struct CaseStage: Sendable {
         try await answers(node)
     }
 
-    /// A new node without data asks to be taken in.
+    /// Starts an empty node that requests to join the cluster.
     func join(_ node: CaseNode) async throws(CaseFailure) {
         try await CaseFailure.harness { () async throws(HarnessError) in try await mneme.join(node.place) }
     }
 
-    /// A node that was killed has to come back.
+    /// Waits until a restarted node responds, and throws `broken` if it does not.
     private func answers(_ node: CaseNode) async throws(CaseFailure) {
         let process = mneme.nodes[node.place]
         try await eventually("\(node.name) answers after its start", within: Self.startLimit) {
             () async throws(CaseFailure) in
-            // It will not start again by itself, and its last words say more than a time limit.
+            // A node that exited will not restart by itself, and the end of its log is more useful than a timeout.
             if !process.isRunning, let end = process.unexpectedEnds.last {
                 throw CaseFailure.broken("\(end)\(NodeLogs.tail(process.logPath))")
             }
@@ -115,17 +116,18 @@ struct CaseStage: Sendable {
         }
     }
 
-    /// Kills a node and starts it with the same command line, but for the peers it names: others, or in another order.
+    /// Kills a node and restarts it with the same command line, except that the `--peer` flags list these peers in this
+    /// order.
     func restart(_ node: CaseNode, naming peers: [CaseNode]) async throws(CaseFailure) {
         let process = mneme.nodes[node.place]
         guard let processID = process.processID,
             let line = FileManager.default.contents(atPath: "/proc/\(processID)/cmdline")
         else { throw .unprovoked("the command line of \(node.name) cannot be read") }
         let old = line.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
-        var words = zip(old, old.dropFirst()).filter { $0 != "--peer" && $1 != "--peer" }.map(\.1)
-        for peer in peers { words += ["--peer", "\(peer.place + 1)=\(mneme.peerAddress(of: peer.place))"] }
+        var arguments = zip(old, old.dropFirst()).filter { $0 != "--peer" && $1 != "--peer" }.map(\.1)
+        for peer in peers { arguments += ["--peer", "\(peer.place + 1)=\(mneme.peerAddress(of: peer.place))"] }
         let launch = NodeProcess.Launch(
-            executable: old[0], arguments: words, environment: ["MNEME_EMBEDDINGS": "off"])
+            executable: old[0], arguments: arguments, environment: ["MNEME_EMBEDDINGS": "off"])
         try await kill(node)
         try await CaseFailure.harness { () async throws(HarnessError) in
             try process.start(launch)
@@ -134,9 +136,9 @@ struct CaseStage: Sendable {
         try await answers(node)
     }
 
-    // MARK: logs
+    // MARK: Logs
 
-    /// How many entries the log of a node lacks, up to the one that an answer names; 0 when nobody can tell.
+    /// Returns how many entries the node's log lacks up to the reply's index, or 0 if that is unknown.
     func entriesLacking(at node: CaseNode, upTo reply: CaseReply) async -> UInt64 {
         guard let index = reply.index, let last = await mneme.logExtent(of: node.place)?.last, index > last else {
             return 0
@@ -144,9 +146,9 @@ struct CaseStage: Sendable {
         return index - last
     }
 
-    // MARK: clocks
+    // MARK: Clocks
 
-    /// Sets the time of day of one node; 0 is the truth.
+    /// Sets the offset of a node's wall clock. 0 restores the correct time.
     func setClock(_ node: CaseNode, secondsAhead seconds: Int64) async throws(CaseFailure) {
         guard let shims = mneme.options.shims else { throw .unprovoked("the clock shim is not loaded") }
         var setting = clock_shim_setting()

@@ -1,6 +1,6 @@
 import JSON
 
-/// S13, S14 and S14b: acknowledgements of what only one node has, or no disk.
+/// Cases S13, S14 and S14b: acknowledged writes that are on only one node, or on no disk.
 extension NamedCase {
     static let acknowledgements = [
         NamedCase(
@@ -16,20 +16,21 @@ extension NamedCase {
 
     @Sendable private static func linkToTheUnknown(_ stage: CaseStage) async throws(CaseFailure) {
         let (a, b, c) = (stage.a, stage.b, stage.c)
-        // 1. Y is everywhere. C is cut off while X is stored by A and B.
+        // 1. Y is on all nodes. C is cut off while A and B store X.
         try await stage.lead(a)
         let y = try await a.create("Y")
         try await stage.everywhere("Y's title", is: "Y") { await $0.memory(y, "title") }
         await stage.isolate(c)
         let x = try await a.create("X")
         try stage.provoked("C lacks X", await c.memory(x, nil, .stale) == .null)
-        // 2. C is back, and now B hears nothing from A. A link from Y to X is made: C alone can confirm it.
+        // 2. C reconnects, and A's messages to B are dropped. A link from Y to X is created, which only C can
+        // acknowledge.
         await stage.heal()
         await stage.drop(from: a, to: b)
         try await a.send("POST", "/api/v1/links", ["source_id": .string(y), "target_id": .string(x)]).expect(201)
         let atB = await b.value("/api/v1/links/\(y)", "links", .stale)
         try stage.provoked("B has not heard of the link", atB == [])
-        // 3. A dies, and what it had sent to B is lost. The link is on both others, and on A when it is back.
+        // 3. A is killed, and its messages to B are lost. B and C must have the link, and so must A after its restart.
         try await stage.kill(a)
         await stage.heal()
         let target: @Sendable (CaseNode) async -> JSONValue = {
@@ -45,13 +46,13 @@ extension NamedCase {
         try await stage.lead(a)
         let (m, n, o) = (try await a.create("M"), try await a.create("N"), try await a.create("O"))
         try await stage.everywhere("all titles", is: ["M", "N", "O"]) { await $0.titles() }
-        // 1. Nothing from A reaches C. M is deleted, N archived, O renamed: B alone confirms.
+        // 1. A's messages to C are dropped. M is deleted, N archived and O renamed, and only B acknowledges.
         await stage.drop(from: a, to: c)
         try await a.delete(m).expect(200)
         try await a.send("POST", "/api/v1/archive", ["ids": [.string(n)]]).expect(200)
         try await a.update(o, ["title": "O2"]).expect(200)
         try stage.provoked("C has not heard of it", await c.titles(in: CaseNode.namespace, .stale) == ["M", "N", "O"])
-        // 2. A dies with everything it still had to send to C. B knows, and C hears it from B.
+        // 2. A is killed before it can send these changes to C, so C must get them from B.
         try await stage.kill(a)
         await stage.heal()
         try await stage.everywhere("all titles without A", is: ["O2"]) { await $0.titles() }
@@ -65,7 +66,7 @@ extension NamedCase {
         var dice = Dice(seed: stage.bed.seed, stream: "power")
         var (titles, lost): ([JSONValue], UInt64) = ([], 0)
         for round in 1...3 {
-            // 1. C is cut off: what is written now is on A and B alone.
+            // 1. C is cut off, so the following writes are on A and B only.
             try await stage.lead(a)
             await stage.isolate(c)
             for number in 1...4 {
@@ -74,7 +75,7 @@ extension NamedCase {
             }
             let atC = await c.titles(in: CaseNode.namespace, .stale).arrayValue ?? []
             try stage.provoked("C lacks what was just written", atC.count == titles.count - 4)
-            // 2. The power of both fails with the answer to a fifth write, and takes away whatever was not synced.
+            // 2. Both lose power right after acknowledging a fifth write, and lose all unsynced data.
             titles.append(.string("M\(round)5"))
             _ = try await a.create("M\(round)5")
             let loss = try await CaseFailure.harness { () async throws(HarnessError) in
@@ -83,7 +84,7 @@ extension NamedCase {
             lost += loss.blocks + loss.names
             for node in [a, b] { try await stage.start(node) }
             await stage.heal()
-            // 3. Everything that was acknowledged is there.
+            // 3. Every acknowledged write must still be there.
             try await stage.everywhere("all titles after blackout \(round)", is: .array(titles)) { await $0.titles() }
         }
         try stage.provoked("the blackouts took something away", lost > 0)

@@ -1,6 +1,6 @@
 import JSON
 
-/// S15 to S19: nodes that were away and come back to something incomplete.
+/// Cases S15 to S19: nodes that must catch up after being disconnected.
 extension NamedCase {
     static let catchingUp = [
         NamedCase(
@@ -22,11 +22,12 @@ extension NamedCase {
 
     @Sendable private static func thousandRows(_ stage: CaseStage) async throws(CaseFailure) {
         let (a, c) = (stage.a, stage.c)
-        // A cluster that was just founded takes no import before every node was heard; this one has come further.
+        // A newly bootstrapped cluster accepts no import until it has heard from every node. This write gets it past
+        // that point.
         let agent: JSONValue = ["agent_id": "ada", "agent_type": "human"]
         try await a.sendUntilKnown("POST", "/api/v1/agents", agent, key: "ada").expect(201)
-        // 1. C is cut off, and a thousand rows of one time are taken in by ten requests. They are 3 MB: too much for a
-        // single message to C.
+        // 1. C is cut off, and ten requests import a thousand rows with the same timestamp. At 3 MB they do not fit
+        // into a single message to C.
         try await stage.lead(a)
         await stage.isolate(c)
         let titles = (1_000..<2_000).map { "row \($0)" }
@@ -40,14 +41,14 @@ extension NamedCase {
         try stage.provoked("all rows have one time", times.count == 1)
         try stage.provoked("C has none of them", await c.titles(in: "bulk", .stale) == [])
         try stage.provoked("C lacks ten entries of the log", await stage.entriesLacking(at: c, upTo: all) >= 10)
-        // 2. The links are back. C has every single one.
+        // 2. The links are healed, and C must get every row.
         await stage.heal()
         try await stage.everywhere("the rows", is: .array(titles.map { .string($0) })) { await $0.titles(in: "bulk") }
-        // 3. Pages of 300 end between rows of one time, and lose none either.
+        // 3. Pages of 300 end between rows with the same timestamp, and must not skip any row.
         try await stage.everywhere("rows seen page by page", is: 1_000) { node in
             var (seen, cursor): (Set<JSONValue>, String?) = ([], "")
-            while let place = cursor {
-                let page = await node.read("/api/v1/memories?limit=300&namespace=bulk&cursor=\(place)")
+            while let current = cursor {
+                let page = await node.read("/api/v1/memories?limit=300&namespace=bulk&cursor=\(current)")
                 seen.formUnion((page["memories"].arrayValue ?? []).compactMap { $0["id"] })
                 cursor = page["next"].stringValue
             }
@@ -55,7 +56,7 @@ extension NamedCase {
         }
     }
 
-    /// A row of another store, with about 3 KB that do not compress.
+    /// Returns a row to import, with about 3 KB of incompressible content.
     private static func largeRow(_ title: String) -> JSONValue {
         let time: JSONValue = "2026-01-02T03:04:05+00:00"
         let words = (0..<230).map { _ in String(UInt64.random(in: 0 ... .max), radix: 36) }
@@ -68,8 +69,8 @@ extension NamedCase {
 
     @Sendable private static func poisonRows(_ stage: CaseStage) async throws(CaseFailure) {
         let (a, b) = (stage.a, stage.b)
-        // 1. A is cut off. B is asked 500 times to delete what there never was, and then to store a good row. With a
-        // whole id such a request goes into the log, and every node that comes to it there has to refuse it.
+        // 1. A is cut off. B gets 500 deletions of ids that never existed, and then stores a valid row. A request with
+        // a full id goes into the log, so every node must reject it when applying it.
         try await stage.lead(b)
         await stage.isolate(a)
         let refused = await stage.atOnce(Array(0..<20)) { client -> [CaseReply] in
@@ -85,7 +86,7 @@ extension NamedCase {
         let good = stored["id"].stringValue ?? ""
         try stage.provoked("A lacks the good row", await a.memory(good, nil, .stale) == .null)
         try stage.provoked("A lacks the 500 before it", await stage.entriesLacking(at: a, upTo: stored) > 500)
-        // 2. The links are back. A gets past the bad ones at once, and has the good row.
+        // 2. The links are healed. A must get past the rejected entries promptly and have the valid row.
         await stage.heal()
         try stage.expect("the good row at A", await a.memory(good, "title"), is: "good")
         try await stage.everywhere("all titles", is: ["good"]) { await $0.titles() }
@@ -99,7 +100,7 @@ extension NamedCase {
         let first = try await b.create("of the future")
         try await stage.setClock(b, secondsAhead: 0)
         try await stage.everywhere("the first title", is: "of the future") { await $0.memory(first, "title") }
-        // 2. A is cut off while B writes again, at the right time.
+        // 2. A is cut off while B writes again, with a correct clock.
         await stage.isolate(a)
         let second = try await b.create("of today")
         let times = (
@@ -108,26 +109,26 @@ extension NamedCase {
         )
         try stage.provoked("the second row is older by its time", times.1 < times.0)
         try stage.provoked("A lacks the second row", await a.memory(second, nil, .stale) == .null)
-        // 3. The links are back, and A has both.
+        // 3. The links are healed, and A must have both rows.
         await stage.heal()
         try await stage.everywhere("all titles", is: ["of the future", "of today"]) { await $0.titles() }
     }
 
     @Sendable private static func peerOrder(_ stage: CaseStage) async throws(CaseFailure) {
         let (a, b, c) = (stage.a, stage.b, stage.c)
-        // 1. A leads, and C is cut off: what A knows of B's progress is far ahead of what it knows of C's.
+        // 1. A leads and C is cut off, so A's replication progress for B gets far ahead of that for C.
         try await stage.lead(a)
         try await stage.everywhere("all titles", is: []) { await $0.titles() }
         await stage.isolate(c)
         let titles = (100..<160).map { "row \($0)" }
         for title in titles { _ = try await a.create(title) }
         try stage.provoked("C has none of the rows", await c.titles(in: CaseNode.namespace, .stale) == [])
-        // 2. A is restarted with its peers in reverse order, leads again, and B is the one that is away now.
+        // 2. A is restarted with its peers in reverse order and leads again. Now B is cut off instead of C.
         try await stage.restart(a, naming: [c, b, a])
         try await stage.lead(a)
         await stage.heal()
         await stage.isolate(b)
-        // 3. C has every row although only A can send them, and so has B when it is back.
+        // 3. C must get every row, although only A can send them. B must have them all after it reconnects.
         try stage.expect("the titles at C", await c.titles(), is: .array(titles.map { .string($0) }))
         _ = try await a.create("z")
         await stage.heal()
@@ -136,16 +137,16 @@ extension NamedCase {
 
     @Sendable private static func firstContact(_ stage: CaseStage) async throws(CaseFailure) {
         let (a, b, d) = (stage.a, stage.b, stage.d)
-        // 1. The clocks of B and D are an hour slow. A has a row; D is empty and asks to be taken in.
+        // 1. The clocks of B and D are an hour behind. A has one row. D is empty and requests to join.
         for node in [b, d] { try await stage.setClock(node, secondsAhead: -3_600) }
         let first = try await a.create("0")
         try await stage.join(d)
-        // 2. B writes all the time until D is a full member, and D does as soon as it belongs to the cluster at all.
+        // 2. B writes continuously until D is a voter. D writes too, as soon as it is a member at all.
         var (titles, ofD) = (["0"], "")
         try await stage.eventually("D is a full member", within: .seconds(120)) { () async throws(CaseFailure) in
             let membership = await d.value("/cluster/v1/status", "membership", .stale)
             let isMember = membership == "joining" || membership == "voter"
-            // The list at the end shows a thousand rows at most; some are left for D.
+            // The final list returns at most a thousand rows, so leave some of them for D.
             let writers = isMember ? [b, d] : [b]
             for node in writers where titles.count < (isMember ? 900 : 800) {
                 let title = "\(titles.count)"
@@ -159,7 +160,7 @@ extension NamedCase {
             await a.memory(first, "created_at").stringValue ?? "", await a.memory(ofD, "created_at").stringValue ?? ""
         )
         try stage.provoked("what D wrote later has the earlier time", !ofD.isEmpty && times.1 < times.0)
-        // 3. D has all of it, and the other nodes too.
+        // 3. Every node, including D, must have all rows.
         let all = JSONValue.array(titles.sorted().map { .string($0) })
         try await stage.everywhere("all titles", is: all) { await $0.titles() }
     }

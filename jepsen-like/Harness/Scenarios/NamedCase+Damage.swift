@@ -2,7 +2,7 @@ import ClusterTools
 import Foundation
 import JSON
 
-/// D1 to D6: one bit flips on one node of three. That node must stop, and the other two must keep serving.
+/// Cases D1 to D6: one bit flips on one of three nodes. That node must stop, and the other two must keep serving.
 extension NamedCase {
     private enum Damage: String, CaseIterable {
         case database = "database"
@@ -27,7 +27,7 @@ extension NamedCase {
 
     private static let marker = "a-marker-that-is-in-one-memory-only"
 
-    /// Node A is the one that is damaged.
+    /// Runs one damage case. The damaged node is always A.
     private static func flipBit(_ stage: CaseStage, _ damage: Damage, leader: CaseNode) async throws(CaseFailure) {
         let victim = stage.a
         let process = stage.mneme.nodes[victim.place]
@@ -75,7 +75,7 @@ extension NamedCase {
     private static func checkpoint(_ stage: CaseStage, database: String) async throws(CaseFailure) {
         func salt() -> Data? { FileManager.default.contents(atPath: database + "-wal")?.dropFirst(16).prefix(8) }
         let first = salt()
-        // Checkpoints are due by compressed bytes, so the filler is random.
+        // Checkpoints are triggered by compressed bytes, so the filler is random.
         var dice = Dice(seed: 1)
         let content = JSONValue.string((0..<3_000).map { _ in String(dice.next(), radix: 36) }.joined(separator: " "))
         try await stage.until("A has made a checkpoint") { () async throws(CaseFailure) in
@@ -85,7 +85,7 @@ extension NamedCase {
         }
     }
 
-    /// Follows the advice in the node's last message.
+    /// Rebuilds the node with `mneme recover`, as its last log message advises.
     private static func rebuild(_ node: CaseNode, _ stage: CaseStage) async throws(CaseFailure) {
         try await CaseFailure.harness { () async throws(HarnessError) in try await stage.mneme.rebuild(node.place) }
         try await stage.start(node)

@@ -1,6 +1,6 @@
 import JSON
 
-/// S8 to S12: deletions that are missed, overtaken, forgotten or undone.
+/// Cases S8 to S12: deletions that are missed, reordered, forgotten or undone.
 extension NamedCase {
     static let deletes = [
         NamedCase(
@@ -23,24 +23,25 @@ extension NamedCase {
 
     @Sendable private static func missedDeletion(_ stage: CaseStage) async throws(CaseFailure) {
         let (a, b, c) = (stage.a, stage.b, stage.c)
-        // 1. M is everywhere. C hears nothing any more but is still heard, and A deletes M.
+        // 1. M is on all nodes. Messages to C are dropped, but C's own still arrive. A deletes M.
         try await stage.lead(a)
         let id = try await a.create("M", ["content": "walnut"])
         try await stage.everywhere("M's content", is: "walnut") { await $0.memory(id, "content") }
         await stage.drop(from: a, to: c)
         await stage.drop(from: b, to: c)
         let deleted = try await a.delete(id).expect(200)
-        // 2. C does not know, and M is recalled there five times: enough to promote it for good.
+        // 2. C is unaware of the deletion, and M is recalled there five times, which is enough to promote it
+        // permanently.
         for _ in 0..<5 {
             let found = await c.read("/api/v1/recall?context=walnut&namespace=\(CaseNode.namespace)", .stale)
             try stage.provoked("C still finds M", found["memories"].arrayValue?.first?["id"] == .string(id))
         }
-        // C still tells the leader of the recalls, for as long as it remembers one: half a second or more.
+        // C keeps reporting recalls to the leader for as long as it knows a leader, which is at least half a second.
         try await stage.until("a recall at C comes after the deletion in the log", within: .seconds(5)) {
             () async throws(CaseFailure) in
             await stage.mneme.standing(of: a.place)?.committed ?? 0 > deleted.index ?? .max
         }
-        // 3. The links are back. C must know of the deletion before it serves anything, and cannot change M.
+        // 3. The links are healed. C must apply the deletion before it serves anything, so it cannot update M.
         await stage.heal()
         try await c.update(id, ["content": "again"]).expect(404)
         try stage.expect("M at C", await c.memory(id), is: .null)
@@ -49,20 +50,20 @@ extension NamedCase {
 
     @Sendable private static func overtakenStore(_ stage: CaseStage) async throws(CaseFailure) {
         let (a, b, c) = (stage.a, stage.b, stage.c)
-        // 1. What A sends to C waits on its way. A and B store M, and the client deletes it at once.
+        // 1. A's messages to C are held. A and B store M, and the client deletes it immediately.
         try await stage.lead(a)
         await stage.hold(from: a, to: c)
         let id = try await a.create("M")
         try stage.provoked("C has not heard of M", await c.memory(id, nil, .stale) == .null)
         let deleted = try await a.delete(id).expect(200)
-        // 2. C hears of the deletion first: B leads now and tells it everything.
+        // 2. B becomes the leader and brings C up to date, so C gets the deletion before A's held messages.
         try await stage.lead(b)
         try await stage.eventually("C has the deletion") { () async throws(CaseFailure) in
-            // An election may bring A back, which C does not hear.
+            // An election may make A the leader again, and C cannot receive from A.
             try await stage.lead(b)
             return await c.read("/api/v1/memories/\(id)", .stale).index ?? 0 >= deleted.index ?? .max
         }
-        // 3. Only now the old messages arrive, with the store in them.
+        // 3. Only now are the held messages delivered, which contain the store of M.
         let before = await stage.passed(from: a, to: c)
         await stage.heal()
         try await stage.until("the old messages arrive") { () async throws(CaseFailure) in
@@ -76,7 +77,7 @@ extension NamedCase {
         let (gone, back, kept) = (try await a.create("gone"), try await a.create("back"), try await a.create("kept"))
         try await a.send("POST", "/api/v1/archive", ["ids": [.string(back)]]).expect(200)
         let (yes, no) = (try await proposal("yes", a), try await proposal("no", a))
-        // 1. A leads and is cut off from both others. Five clients ask it for something, and get 503 or no answer.
+        // 1. A leads and is cut off from both others. Five clients send it a request each, and get 503 or no response.
         let requests: [(path: String, method: String, body: JSONValue?)] = [
             ("/api/v1/memories/\(gone)", "DELETE", nil), ("/api/v1/archive/\(back)/restore", "POST", nil),
             ("/api/v1/archive", "POST", ["ids": [.string(kept)]]), ("/api/v1/pending/\(yes)/approve", "POST", nil),
@@ -90,7 +91,8 @@ extension NamedCase {
         for reply in failed {
             try stage.expect("whether \(reply.question), alone, may be repeated", .bool(reply.isTemporary), is: true)
         }
-        // 2. The links are back. Each repeats its request at A, and once more at C: always the real outcome, never 404.
+        // 2. The links are healed. Each client retries at A and again at C, and must get the real outcome both times,
+        // never 404.
         await stage.heal()
         for request in requests {
             let outcome = try await a.sendUntilKnown(request.method, request.path, request.body, key: request.path)
@@ -99,7 +101,7 @@ extension NamedCase {
                 .expect(200)
             try stage.expect("\(again.question), repeated", again.body, is: outcome.body)
         }
-        // 3. Each took effect once, everywhere.
+        // 3. Each request must have taken effect exactly once, on all nodes.
         try await stage.everywhere("what is live", is: ["back"]) { await $0.titles() }
         try await stage.everywhere("what was decided", is: ["_standard:governed", "yes"]) {
             await $0.titles(in: "governed")
@@ -109,7 +111,7 @@ extension NamedCase {
         }
     }
 
-    /// Something to decide on: stored only when it is approved.
+    /// Requests a store that needs approval, and returns the id of the pending action.
     private static func proposal(_ title: String, _ node: CaseNode) async throws(CaseFailure) -> String {
         let policy: JSONValue = ["governance": ["write": "approve"]]
         try await node.send("POST", "/api/v1/namespaces/governed/standard", policy).expect(201)
@@ -126,11 +128,12 @@ extension NamedCase {
         await stage.isolate(c)
         try await a.send("POST", "/api/v1/archive", ["ids": [.string(id)]]).expect(200)
         try stage.provoked("M is live at C", await c.memory(id, "content", .stale) == "old")
-        // 2. The links are back, and C is asked to change M. That comes after the archiving, so there is nothing.
+        // 2. The links are healed, and M is updated through C. The update is ordered after the archiving, so it gets
+        // 404.
         await stage.heal()
         try await c.update(id, ["content": "x"]).expect(404)
         try await stage.everywhere("M while it is archived", is: .null) { await $0.memory(id) }
-        // 3. It can be restored, and is then live only.
+        // 3. M can be restored, and is then live and no longer in the archive.
         try await c.send("POST", "/api/v1/archive/\(id)/restore").expect(200)
         try await stage.everywhere("M's content after it was restored", is: "old") { await $0.memory(id, "content") }
         try await stage.everywhere("the archive", is: []) { await $0.value("/api/v1/archive", "archived") }
@@ -138,14 +141,14 @@ extension NamedCase {
 
     @Sendable private static func deletionInSnapshot(_ stage: CaseStage) async throws(CaseFailure) {
         let (a, b, c) = (stage.a, stage.b, stage.c)
-        // 1. M is everywhere. C is cut off, and A deletes M.
+        // 1. M is on all nodes. C is cut off, and A deletes M.
         try await stage.lead(a)
         let id = try await a.create("M")
         try await stage.everywhere("M's title", is: "M") { await $0.memory(id, "title") }
         await stage.isolate(c)
         try await a.delete(id).expect(200)
         let known = await c.read("/api/v1/memories/\(id)", .stale).index ?? 0
-        // 2. So much is written that the log no longer reaches back to what C knows, on either of the others.
+        // 2. Write until both A and B have truncated the log entries that C still needs.
         try await stage.until("the deletion is in snapshots only", within: .seconds(60)) {
             () async throws(CaseFailure) in
             await fill(stage)
@@ -155,19 +158,19 @@ extension NamedCase {
             return first.allSatisfy { $0 > Int(known) + 1 }
         }
         try stage.provoked("M is live at C", await c.memory(id, "title", .stale) == "M")
-        // 3. All are restarted, and the links are back: C gets a snapshot, and the deletion with it.
+        // 3. All nodes are restarted and the links are healed. C gets a snapshot that includes the deletion.
         for node in stage.nodes { try await stage.kill(node) }
         await stage.heal()
         for node in stage.nodes { try await stage.start(node) }
         try await stage.everywhere("M", is: .null) { await $0.memory(id) }
     }
 
-    /// Writes about a megabyte that does not compress.
+    /// Writes about a megabyte of incompressible data.
     private static func fill(_ stage: CaseStage) async {
-        _ = await stage.atOnce(Array(0..<100)) { place in
+        _ = await stage.atOnce(Array(0..<100)) { number in
             let words = (0..<600).map { _ in String(UInt64.random(in: 0 ... .max), radix: 36) }
             return await stage.a.send(
-                "PUT", "/cluster/v1/registers/fill-\(place)", .string(words.joined())
+                "PUT", "/cluster/v1/registers/fill-\(number)", .string(words.joined())
             ).isSuccess
         }
     }

@@ -1,6 +1,6 @@
 import JSON
 
-/// S20 and S21: operations that stay on the node where they were asked for.
+/// Cases S20 and S21: operations that v0.6.3 applies only on the node that received them.
 extension NamedCase {
     static let operations = [
         NamedCase(
@@ -14,11 +14,11 @@ extension NamedCase {
     @Sendable private static func localOperations(_ stage: CaseStage) async throws(CaseFailure) {
         let a = stage.a
         let (x, y) = (try await a.create("X"), try await a.create("Y"))
-        // 1. Forgetting.
+        // 1. Forget a namespace.
         _ = try await a.create("old", ["namespace": "attic"])
         try await a.send("POST", "/api/v1/forget", ["namespace": "attic"]).expect(200)
         try await stage.everywhere("what was forgotten", is: []) { await $0.titles(in: "attic") }
-        // 2. A link that ends to be true, and its removal.
+        // 2. Invalidate a link, then delete it.
         var link: JSONValue = ["source_id": .string(x), "target_id": .string(y), "relation": "supersedes"]
         try await a.send("POST", "/api/v1/links", link).expect(201)
         let ended = try await a.send("POST", "/api/v1/kg/invalidate", link).expect(200)
@@ -28,13 +28,13 @@ extension NamedCase {
         link = ["source_id": .string(x), "target_id": .string(y)]
         try await a.send("DELETE", "/api/v1/links", link).expect(200)
         try await stage.everywhere("the links of X", is: []) { await $0.value("/api/v1/links/\(x)", "links") }
-        // 3. An entity, found by its alias.
+        // 3. Create an entity and find it by its alias.
         let entity: JSONValue = ["canonical_name": "PostgreSQL", "namespace": "cases", "aliases": ["pg"]]
         let made = try await a.send("POST", "/api/v1/entities", entity).expect(201)
         try await stage.everywhere("who is called pg", is: made["entity_id"]) {
             await $0.value("/api/v1/entities/by_alias?alias=pg", "entity_id")
         }
-        // 4. An import of something old.
+        // 4. Import a row with old timestamps.
         let time: JSONValue = "2020-01-02T03:04:05+00:00"
         let row: JSONValue = [
             "id": "imported", "title": "of 2020", "content": "c", "namespace": "cases", "tier": "long", "tags": [],
@@ -46,7 +46,7 @@ extension NamedCase {
         try await votes(stage)
     }
 
-    /// Two votes are needed; they come through two nodes.
+    /// Approves an action that needs two votes, which arrive through different nodes.
     private static func votes(_ stage: CaseStage) async throws(CaseFailure) {
         let (a, b, c) = (stage.a, stage.b, stage.c)
         let policy: JSONValue = ["governance": ["write": "approve", "approver": ["consensus": 2]]]
@@ -61,13 +61,13 @@ extension NamedCase {
         try await stage.everywhere("what two votes decided", is: "plan") {
             await $0.memory(decision["memory_id"].stringValue ?? "", "title")
         }
-        // Decided once and for all.
+        // The decision is final.
         try await c.send("POST", path, headers: ["X-Agent-Id": "ada"]).expect(403)
     }
 
     @Sendable private static func lifetimes(_ stage: CaseStage) async throws(CaseFailure) {
         let (a, b, c) = (stage.a, stage.b, stage.c)
-        // 1. M and N live for three seconds. M is recalled at A alone, which prolongs its life.
+        // 1. M and N have a TTL of three seconds. M is recalled on A only, which extends its expiry.
         try await stage.lead(b)
         let m = try await a.create("M", ["content": "walnut", "ttl_secs": 3])
         let n = try await a.create("N", ["content": "harbour", "ttl_secs": 3])
@@ -77,13 +77,13 @@ extension NamedCase {
         try stage.provoked("A recalled M", recalled["memories"].arrayValue?.first?["id"] == .string(m))
         try await stage.eventually("M lives longer") { () async throws(CaseFailure) in
             if await a.memory(m, "expires_at") != short { return true }
-            // That M was recalled is sent to the leader once, and may be lost with it.
+            // A recall is reported to the leader only once, so it may be lost if the leader changes.
             try stage.provoked("B led all the time", await stage.mneme.standing(of: b.place)?.term == term)
             return false
         }
-        // 2. All nodes know until when.
+        // 2. All nodes must agree on the new expiry.
         let long = try await stage.everywhere("the end of M's life") { await $0.memory(m, "expires_at") }
-        // 3. Three seconds are over. N is collected, asked for at C; M stays, on every node.
+        // 3. After three seconds, garbage collection is requested at C. It must remove N and keep M on every node.
         try await stage.eventually("N has expired") { () async throws(CaseFailure) in await c.titles() == ["M"] }
         try await c.send("POST", "/api/v1/gc").expect(200)
         try await stage.everywhere("N", is: .null) { await $0.memory(n) }

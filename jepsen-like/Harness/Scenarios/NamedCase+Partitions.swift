@@ -1,7 +1,7 @@
 import Client
 import JSON
 
-/// S22 to S24: what is read and written while nodes cannot reach each other.
+/// Cases S22 to S24: reads and writes during a partition.
 extension NamedCase {
     static let partitions = [
         NamedCase(
@@ -19,22 +19,22 @@ extension NamedCase {
 
     @Sendable private static func readsBehind(_ stage: CaseStage) async throws(CaseFailure) {
         let (a, c) = (stage.a, stage.c)
-        // 1. M says v1 everywhere. What A sends to C waits on its way, and M becomes v2 at A and B.
+        // 1. M is v1 on all nodes. A's messages to C are held, and M becomes v2 on A and B.
         try await stage.lead(a)
         let id = try await a.create("M", ["content": "v1"])
         try await stage.everywhere("M's content", is: "v1") { await $0.memory(id, "content") }
         await stage.hold(from: a, to: c)
         try await a.update(id, ["content": "v2"]).expect(200)
         try stage.provoked("C still has v1", await c.memory(id, "content", .stale) == "v1")
-        // 2. C is read at both strict levels while it lags. It may have to wait; it must not say v1.
+        // 2. C gets linearizable and lease reads while it lags. It may block, but it must not return v1.
         let levels: [ReadLevel] = [.linearizable, .lease]
-        let ask: @Sendable (ReadLevel, Duration) async -> CaseReply = { level, limit in
+        let readAtC: @Sendable (ReadLevel, Duration) async -> CaseReply = { level, limit in
             await c.send("GET", "/api/v1/memories/\(id)", headers: ["X-Consistency": level.rawValue], within: limit)
         }
-        async let waiting = stage.atOnce(levels) { await ask($0, .seconds(15)) }
-        let hasty = await stage.atOnce(levels) { await ask($0, .milliseconds(500)) }
+        async let waiting = stage.atOnce(levels) { await readAtC($0, .seconds(15)) }
+        let hasty = await stage.atOnce(levels) { await readAtC($0, .milliseconds(500)) }
         try stage.expect("M at A meanwhile", await a.memory(id, "content"), is: "v2")
-        // 3. The messages arrive, and the reads that waited are answered.
+        // 3. The held messages are delivered, and the blocked reads complete.
         await stage.heal()
         for reply in hasty + (await waiting) where reply.status != 503 && reply.status != nil {
             try stage.expect(reply.question, reply["content"], is: "v2")
@@ -44,9 +44,10 @@ extension NamedCase {
 
     @Sendable private static func failedWrite(_ stage: CaseStage) async throws(CaseFailure) {
         let (a, b) = (stage.a, stage.b)
-        // A node of a cluster that was just founded asks the others before it takes a write; this one has come further.
+        // In a newly bootstrapped cluster, a node queries its peers before it accepts a write. This write gets it past
+        // that point.
         try await a.send("POST", "/api/v1/agents", ["agent_id": "ada", "agent_type": "human"]).expect(201)
-        // 1. A leads and is cut off. A client stores M there, and others read at A while that goes on.
+        // 1. A leads and is cut off. One client stores M at A, while others read from A.
         try await stage.lead(a)
         await stage.isolate(a)
         async let storing = a.store("M", key: "M")
@@ -57,13 +58,14 @@ extension NamedCase {
         try stage.expect("\(reply.question), alone", .bool(reply.isSuccess), is: false)
         try stage.provoked("A had taken M into its log", reply["outcome"] == "unknown")
         try stage.expect("titles at A after the failure", await a.titles(in: "cases", .stale), is: [])
-        // 2. The links are back. The client asks again, at B, and learns the outcome; M is there once.
+        // 2. The links are healed. The client retries at B and learns the outcome. M must exist exactly once.
         await stage.heal()
         let outcome = try await b.storeUntilKnown("M", key: "M").expect(201)
         try await stage.everywhere("M's id", is: outcome["id"]) {
             await $0.value("/api/v1/memories?namespace=cases", "memories").arrayValue?.first?["id"] ?? .null
         }
-        // 3. Once more with N, and this time A dies before the links are back. Nobody has ever seen N, and nobody will.
+        // 3. The same with N, but A is killed before the links are healed. No client has seen N, and none may ever see
+        // it.
         try await stage.lead(a)
         await stage.isolate(a)
         let before = await stage.mneme.logExtent(of: a.place)?.last ?? .max
@@ -80,13 +82,14 @@ extension NamedCase {
 
     @Sendable private static func halves(_ stage: CaseStage) async throws(CaseFailure) {
         let (a, b, c, d) = (stage.a, stage.b, stage.c, stage.d)
-        // 1. D is restarted as if C and D were all there is. It knows better: who belongs to the cluster is in the log.
+        // 1. D is restarted with only C and D as peers. It must ignore that, because the membership is stored in the
+        // log.
         try await stage.everywhere("all titles", is: []) { await $0.titles() }
         try await stage.restart(d, naming: [c, d])
         try await stage.everywhere("members", is: [1, 2, 3, 4]) {
             .array((await $0.value("/cluster/v1/members", "members").arrayValue ?? []).compactMap { $0["id"] })
         }
-        // 2. A and B cannot reach C and D. Clients on both sides store T. Two of four are no majority.
+        // 2. A and B are cut off from C and D. Clients on both sides store T, but two of four nodes are not a majority.
         try await stage.lead(a)
         await stage.cut([a, b], from: [c, d])
         let sides = [(a, "left"), (d, "right")]
@@ -97,7 +100,8 @@ extension NamedCase {
         for node in stage.nodes {
             try stage.expect("titles at \(node.name)", await node.titles(in: "cases", .stale), is: [])
         }
-        // 3. The links are back, and both ask again: one memory, and what came last in the log.
+        // 3. The links are healed and both clients retry. There must be one memory, with the content that is last in
+        // the log.
         await stage.heal()
         let replies = await stage.atOnce(sides) {
             await $0.0.storeUntilKnown("T", ["content": .string($0.1)], key: $0.1)

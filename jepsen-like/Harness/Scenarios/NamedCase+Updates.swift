@@ -1,6 +1,6 @@
 import JSON
 
-/// S1 to S7: acknowledged writes that get lost, or differ from node to node.
+/// Cases S1 to S7: acknowledged writes that are lost or that differ between nodes.
 extension NamedCase {
     static let updates = [
         NamedCase(
@@ -31,10 +31,10 @@ extension NamedCase {
 
     @Sendable private static func concurrentUpdates(_ stage: CaseStage) async throws(CaseFailure) {
         let (a, b) = (stage.a, stage.b)
-        // 1. M is everywhere. From now on messages take a while, so that two requests are under way together.
+        // 1. M is on all nodes. Messages are then delayed, so that two requests overlap.
         let id = try await a.create("M", ["content": "old"])
         await stage.slowDown(milliseconds: 30)
-        // 2. One client changes the content at A, another the tags at B. Neither may undo the other.
+        // 2. One client updates the content at A, and another the tags at B. Neither update may undo the other.
         async let content = a.update(id, ["content": "x"])
         async let tags = b.update(id, ["tags": ["y"]])
         let changes = await (content, tags)
@@ -44,7 +44,8 @@ extension NamedCase {
         try await stage.everywhere("M after two changes", is: ["x", ["y"]]) {
             await $0.memory(id, ["content", "tags"])
         }
-        // 3. Both change the content of the version they saw. One gets a conflict that shows it the other's content.
+        // 3. Both update the content, conditional on the same version. One must get a conflict that shows the other's
+        // content.
         let seen = ["If-Match": "\"\(await a.read("/api/v1/memories/\(id)").version ?? 0)\""]
         async let one = a.update(id, ["content": "of A"], headers: seen)
         async let other = b.update(id, ["content": "of B"], headers: seen)
@@ -63,16 +64,16 @@ extension NamedCase {
         try await stage.lead(b)
         try await stage.setClock(b, secondsAhead: 3_600)
         let id = try await b.create("M", ["content": "old"])
-        // 2. A's clock is right: what it writes later carries an earlier time.
+        // 2. A's clock is correct, so its later write has an earlier timestamp.
         let later = try await a.create("N")
         let times = (
             await a.memory(id, "created_at").stringValue ?? "", await a.memory(later, "created_at").stringValue ?? ""
         )
         try stage.provoked("M, written first, has the later time", times.0 > times.1)
-        // 3. A changes M, and everybody has the change.
+        // 3. A updates M, and all nodes must have the update.
         try await a.update(id, ["content": "x"]).expect(200)
         try await stage.everywhere("M's content", is: "x") { await $0.memory(id, "content") }
-        // 4. A forgets all it had in memory and begins with what is on its disk. Nothing old comes back.
+        // 4. A is restarted, so it has only its state on disk. The old content must not come back.
         try await stage.kill(a)
         try await stage.start(a)
         try await stage.everywhere("M's content after a restart", is: "x") { await $0.memory(id, "content") }
@@ -86,34 +87,34 @@ extension NamedCase {
             await $0.memory(id, ["priority", "confidence", "content"])
         }
         try await stage.everywhere("M after it was lowered", is: [1, 0.25, "something"], values)
-        // 2. A later change at B does not bring the old ones back.
+        // 2. A later update at B must not restore the old values.
         try await stage.b.update(id, ["content": "x"]).expect(200)
         try await stage.everywhere("M after a change at B", is: [1, 0.25, "x"], values)
     }
 
     @Sendable private static func rename(_ stage: CaseStage) async throws(CaseFailure) {
         let (a, b, c) = (stage.a, stage.b, stage.c)
-        // 1. T1 is everywhere. Messages take a while, so that C is seen before and after.
+        // 1. T1 is on all nodes. Messages are delayed, so that C can be observed both before and after the rename.
         try await stage.lead(a)
         let id = try await a.create("T1")
         try await stage.everywhere("the title", is: "T1") { await $0.memory(id, "title") }
         await stage.slowDown(milliseconds: 30)
-        // 2. A renames it while C is asked again and again for what it has.
+        // 2. A renames the memory while C is polled with stale reads.
         async let renaming = a.sendUntilKnown("PUT", "/api/v1/memories/\(id)", ["title": "T2"], key: "rename")
         var seen: [(index: UInt64, title: JSONValue)] = []
         try await stage.eventually("C has the new title") { () async throws(CaseFailure) in
             let reply = await c.read("/api/v1/memories/\(id)", .stale)
             guard !reply.isTemporary else { return false }
-            // The index is what C had at least; the row may be of a moment later, and then its version says so.
+            // The index is a lower bound on C's state. The row may be slightly newer, and its version then shows that.
             seen.append((max(reply.index ?? 0, reply.version ?? 0), reply["title"]))
             return reply["title"] == "T2"
         }
-        // 3. C changed the title at the index of the change, neither earlier nor later.
+        // 3. The title must change on C exactly at the log index of the rename.
         let change = try await renaming.expect(200).version ?? 0
         try stage.provoked("C was also seen with the old title", seen.contains { $0.title == "T1" })
-        for look in seen {
+        for sample in seen {
             try stage.expect(
-                "the title at C at index \(look.index)", look.title, is: look.index >= change ? "T2" : "T1")
+                "the title at C at index \(sample.index)", sample.title, is: sample.index >= change ? "T2" : "T1")
         }
         // 4. The old title is free: B creates another memory under it.
         let other = try await b.create("T1")
@@ -131,12 +132,12 @@ extension NamedCase {
         async let other = b.store("T", ["content": "of B"])
         let replies = try await [one.expect(201), other.expect(201)].sorted { ($0.version ?? 0) < ($1.version ?? 0) }
         try stage.provoked("both were under way together", replies[0].overlaps(replies[1]))
-        // 2. There is one memory with one id, and it says what came last in the log.
+        // 2. There must be one memory with one id, holding the content that is last in the log.
         try stage.expect("the id that the second creator got", replies[1]["id"], is: replies[0]["id"])
         let id = replies[0]["id"].stringValue ?? ""
         let last: JSONValue = replies[1].question.hasSuffix("A") ? "of A" : "of B"
         try await stage.everywhere("T's content", is: last) { await $0.memory(id, "content") }
-        // 3. A link made with that id at A is there for all, and a deletion at B too.
+        // 3. A link created with that id at A must be visible on all nodes, and so must a deletion at B.
         try await a.send("POST", "/api/v1/links", ["source_id": .string(id), "target_id": .string(friend)]).expect(201)
         try await stage.everywhere("the target of T's link", is: .string(friend)) {
             await $0.value("/api/v1/links/\(id)", "links").arrayValue?.first?["target_id"] ?? .null
@@ -147,7 +148,8 @@ extension NamedCase {
 
     @Sendable private static func equalTimes(_ stage: CaseStage) async throws(CaseFailure) {
         let (a, c) = (stage.a, stage.c)
-        // Rows of another store: one title, one time, three ids. The first is everywhere before the others come.
+        // Import rows with the same title and timestamp but three different ids. The first is on all nodes before the
+        // others arrive.
         let row: @Sendable (String, String) -> JSONValue = { title, id in
             let time: JSONValue = "2026-01-02T03:04:05+00:00"
             return [
@@ -160,20 +162,22 @@ extension NamedCase {
                 ]
             ]
         }
-        let take: @Sendable (CaseNode, JSONValue) async -> CaseReply = { await $0.send("POST", "/api/v1/import", $1) }
-        // 1. To A they come as c, then b; to C as b, then c. What came last counts, not what has the larger id.
+        let importRow: @Sendable (CaseNode, JSONValue) async -> CaseReply = {
+            await $0.send("POST", "/api/v1/import", $1)
+        }
+        // 1. A receives c and then b, and C receives b and then c. The last to arrive must win, not the larger id.
         for (node, title, order) in [(a, "P", ["a", "c", "b"]), (c, "Q", ["a", "b", "c"])] {
-            for id in order { try await take(node, row(title, id)).expect(200) }
+            for id in order { try await importRow(node, row(title, id)).expect(200) }
             try await stage.everywhere("the content of \(title)", is: .string("of \(order[2])")) {
                 await $0.memory("\(title)-a", "content")
             }
         }
-        // 2. They come to both at the same time. The log decides, for all nodes alike.
+        // 2. The rows arrive at A and C concurrently. The log order decides, identically on all nodes.
         await stage.slowDown(milliseconds: 20)
         for title in ["R1", "R2", "R3", "R4"] {
-            try await take(a, row(title, "a")).expect(200)
-            async let one = take(a, row(title, "b"))
-            async let other = take(c, row(title, "c"))
+            try await importRow(a, row(title, "a")).expect(200)
+            async let one = importRow(a, row(title, "b"))
+            async let other = importRow(c, row(title, "c"))
             let (first, second) = try await (one.expect(200), other.expect(200))
             try stage.provoked("both were under way together", first.overlaps(second))
             let last: JSONValue = first.index ?? 0 > second.index ?? 0 ? "of b" : "of c"
@@ -190,12 +194,13 @@ extension NamedCase {
             await a.memory(early, "created_at").stringValue ?? "", await a.memory(id, "created_at").stringValue ?? ""
         )
         try stage.provoked("what C wrote first has the later time", times.0 > times.1)
-        // 2. M is archived and restored at A. Its new times were given once: the whole row is the same everywhere.
+        // 2. M is archived and restored at A. Its new timestamps are assigned once, so the whole row must be identical
+        // on all nodes.
         try await a.send("POST", "/api/v1/archive", ["ids": [.string(id)]]).expect(200)
         try await a.send("POST", "/api/v1/archive/\(id)/restore").expect(200)
         let restored = try await stage.everywhere("the restored row") { await $0.memory(id) }
         try stage.expect("the tier of the restored row", restored["tier"] ?? .null, is: "long")
-        // 3. A changes it within these ten minutes, C takes over, and A begins again with what is on its disk.
+        // 3. A updates M within those ten minutes, C becomes the leader, and A is restarted from its state on disk.
         try await a.update(id, ["content": "x"]).expect(200)
         try await stage.lead(c)
         try await stage.kill(a)

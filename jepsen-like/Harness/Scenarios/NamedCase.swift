@@ -1,18 +1,18 @@
-/// The interleavings that break a store in which the last writer wins, by name.
+/// A scripted interleaving that breaks a last-writer-wins store.
 ///
-/// S1 to S24 are the faults of ai-memory v0.6.3 when several nodes share their memories. Each case brings about the
-/// same situation here and demands what a log in one order promises.
+/// S1 to S24 reproduce the bugs that ai-memory v0.6.3 has when several nodes share their memories. Each case sets up
+/// the same situation on Mneme and asserts the behaviour that a totally ordered log guarantees.
 public struct NamedCase: Sendable {
-    /// S1 to S24 and S14b, or D1 to D6 for a damaged disk.
+    /// The case's identifier: S1 to S24 and S14b, or D1 to D6 for disk damage.
     public let number: String
     public let title: String
-    /// What v0.6.3 does in this situation, in a few words.
+    /// A short description of what v0.6.3 does in this situation.
     public let before: String
-    /// Nodes that found the cluster.
+    /// The number of initial members.
     let founders: Int
-    /// Nodes that can join it.
+    /// The number of extra nodes that can join later.
     let joiners: Int
-    /// Clocks can be set and power can be cut.
+    /// Whether the nodes run with the shims, which the case needs to set clocks or cut power.
     let hasShims: Bool
     let play: @Sendable (CaseStage) async throws(CaseFailure) -> Void
 

@@ -2,17 +2,17 @@ import Client
 import HistoryCheckers
 import JSON
 
-/// Actions that were approved late, when something had changed: the time, the memory, its namespace, the number of
-/// votes.
+/// Approves actions late, after the time, the memory, its namespace or the required number of votes has changed.
 ///
-/// There are four stories, each played by one client on its own data. None waits for a memory to expire: the lifetime
-/// is read from the memory, whatever the clocks say.
+/// There are four scenarios, each run by one client on its own data. None waits for a memory to expire: the TTL is
+/// computed from the memory's own timestamps, so it does not depend on the clocks.
 public struct ApprovalsWorkload: Workload {
     public let name = "approvals"
-    public let summary = "actions are approved late; they do what was asked for, by the rules of that moment"
+    public let summary =
+        "actions are approved late; they must do what was requested, under the policy in force at approval"
     private static let memories = "/api/v1/memories"
     private static let agents = ["ada", "bob", "cyd"]
-    /// Who sets the policies, and may therefore move a memory out from under one.
+    /// The header of the agent that owns the policies, and may therefore move a memory out of a governed namespace.
     private static let steward = [ClientRequest.Header("X-Agent-Id", "sam")]
     private static let lifeSeconds: Int64 = 60
     private static let waitSeconds: Int64 = 3
@@ -50,7 +50,7 @@ public struct ApprovalsWorkload: Workload {
         }
     }
 
-    // MARK: a life begins when it is approved
+    // MARK: A TTL starts at approval
 
     private static func ask(_ worker: inout Worker) async {
         let body: JSONValue = [
@@ -85,9 +85,10 @@ public struct ApprovalsWorkload: Workload {
             headers: [.init("X-Agent-Id", agent)])
     }
 
-    // MARK: deletions
+    // MARK: Deletions
 
-    /// - Returns: the memory, and its deletion, which waits.
+    /// Stores a memory and requests its deletion.
+    /// - Returns: The memory's path and the id of the pending deletion.
     private static func deletion(
         isConditional: Bool, _ worker: inout Worker
     ) async -> (target: String, pending: JSONValue)? {
@@ -120,7 +121,7 @@ public struct ApprovalsWorkload: Workload {
         }
     }
 
-    /// Meant for a version that is no more.
+    /// Checks that a pending conditional deletion is refused once the memory has a newer version.
     private static func deleteVersion(_ worker: inout Worker) async {
         guard let deletion = await deletion(isConditional: true, &worker),
             await worker.tell("update", .with("PUT", deletion.target, ["content": "the second edition"])) != nil
@@ -128,7 +129,7 @@ public struct ApprovalsWorkload: Workload {
         await expectRefusal("version", of: "bob", on: deletion, &worker)
     }
 
-    /// Where the memory is now somebody else decides.
+    /// Checks that after a memory is moved, the new namespace's approver decides its pending deletion.
     private static func deleteMoved(_ worker: inout Worker) async {
         guard let deletion = await deletion(isConditional: false, &worker),
             await worker.tell("move", .with("PUT", deletion.target, ["namespace": "strict"], headers: steward)) != nil
@@ -140,7 +141,7 @@ public struct ApprovalsWorkload: Workload {
         }
     }
 
-    // MARK: votes
+    // MARK: Votes
 
     private static func lowerVotes(_ worker: inout Worker) async {
         let namespace = "council-\(worker.bed.uniqueNumber())"

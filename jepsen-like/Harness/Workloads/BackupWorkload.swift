@@ -2,15 +2,16 @@ import Client
 import HistoryCheckers
 import JSON
 
-/// Exports while the cluster is in trouble: each is one state of the store, and can be brought back.
+/// Exports the store during faults, and checks that each export is a consistent state and that the last can be
+/// restored.
 ///
-/// An export is judged as a read of the whole set. At the end the last one is taken in by a node that knows nothing,
-/// and has to be what was exported. That extra node is always stopped afterwards.
+/// An export is checked as a read of the whole set. At the end the last export is imported into an empty node, whose
+/// contents must then match it. That extra node is always stopped afterwards.
 public struct BackupWorkload: Workload {
     public let name = "backup"
     public let summary = "the store is exported under load, and the last export restored into an empty node"
     private static let namespace = "kept"
-    /// Memories that one import takes.
+    /// The maximum number of memories in one import request.
     private static let importMax = 1_000
 
     public init() {}
@@ -42,7 +43,7 @@ public struct BackupWorkload: Workload {
             })
     }
 
-    /// Whole memories, as far as an import keeps them.
+    /// Returns the exported memories, reduced to the fields that an import preserves.
     private static func contents(_ export: JSONValue) -> JSONValue {
         .array(
             (export["memories"]?.arrayValue ?? []).map { memory in

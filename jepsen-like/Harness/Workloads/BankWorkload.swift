@@ -2,18 +2,20 @@ import Client
 import HistoryCheckers
 import JSON
 
-/// Money between accounts that are kept in one memory: the sum never changes, and a transfer happens once.
+/// Transfers money between accounts held in one memory. The total must not change, and each transfer must apply exactly
+/// once.
 ///
-/// A transfer reads the memory, and writes it back under `If-Match` with one idempotency key until it knows how that
-/// ended. Now and then one is sent again long after its end was known, through any node, and has to get the same
-/// answer. A transfer begins only if the balances that it read allow it.
+/// A transfer reads the memory and writes it back with `If-Match`, retrying with the same idempotency key until the
+/// outcome is known. Occasionally a completed transfer is resent much later through a random node, and must get the
+/// same response. A transfer is attempted only if the balances that it read allow it.
 public struct BankWorkload: Workload {
     public let name = "bank"
-    public let summary = "money is moved between accounts; the total must stay and each transfer count once"
+    public let summary =
+        "money is transferred between accounts; the total must not change and each transfer must apply once"
     private static let accounts = 8
     private static let initialBalance = 100
     private static let attemptsMax = 6
-    /// Of the last transfers, so many may be sent again; a snapshot or two lie between the oldest and now.
+    /// The number of recent transfers that may be resent. The oldest of them is one or two snapshots old.
     private static let repeatable = 500
 
     public init() {}
@@ -30,7 +32,7 @@ public struct BankWorkload: Workload {
             ["title": "accounts", "content": .string(balances.text), "namespace": "bank", "tier": "long"])
         let answer = await MnemeDatabase.send(request, on: NodeConnection(bed.database.endpoint(of: 0)))
         guard case .ok(let body, _, _) = answer, let id = body["id"] else {
-            throw HarnessError("the accounts could not be opened: \(answer)")
+            throw HarnessError("cannot create the accounts: \(answer)")
         }
         bed.remember("bank", id)
     }
@@ -74,7 +76,7 @@ public struct BankWorkload: Workload {
         }
     }
 
-    /// - Parameter sent: the write as it is kept for later: key, content, and the version that it goes out from.
+    /// - Parameter sent: The saved form of a write: its idempotency key, its content and the version that it expects.
     private static func request(_ sent: JSONValue, _ bed: TestBed) -> ClientRequest {
         var request = ClientRequest.with(
             "PUT", target(bed), ["content": sent["content"] ?? .null],
@@ -97,7 +99,7 @@ public struct BankWorkload: Workload {
         "/api/v1/memories/\(bed.remembered("bank").first?.stringValue ?? "nobody")"
     }
 
-    /// - Returns: `ok` with the balances and the version of the memory that holds them.
+    /// Reads the balances. A successful result includes the version of the memory that holds them.
     private static func balances(_ bed: TestBed, _ connection: NodeConnection) async -> Answer {
         let answer = await MnemeDatabase.read(ClientRequest(method: "GET", target: target(bed)), on: connection)
         guard case .ok(let body, let version, let index) = answer else { return answer }

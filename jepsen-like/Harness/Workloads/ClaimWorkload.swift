@@ -1,10 +1,10 @@
 import HistoryCheckers
-/// Claims on tasks: of all agents that want one, one gets it, until it gives it back.
-///
-/// A claim is a register that holds its owner; taking it is a conditional write of a free one. A client gives back only
-/// a claim that it is sure to hold.
 import JSON
 
+/// Tests mutual exclusion: of all agents that claim a task, only one holds it until it releases it.
+///
+/// A claim is a register that holds its owner, and is taken by a conditional write when it is free. A client releases
+/// only a claim that it is certain to hold.
 public struct ClaimWorkload: Workload {
     public let name = "claims"
     public let summary = "agents claim tasks; no task may have two owners at once"
@@ -15,7 +15,7 @@ public struct ClaimWorkload: Workload {
 
     public func step(_ worker: inout Worker) async {
         let number = worker.bed.uniqueNumber()
-        // A task whose claim ended unknown may stay taken; new ones come.
+        // A claim with an unknown outcome may never be released, so the workload keeps moving on to new tasks.
         let generation = number / (Self.tasksAtOnce * Self.claimsPerTask)
         let key = "t\(generation * Self.tasksAtOnce + Int.random(in: 0..<Self.tasksAtOnce, using: &worker.dice))"
         let (database, owner) = (worker.bed.database, JSONValue.string("owner \(number)"))

@@ -1,12 +1,11 @@
 import HistoryCheckers
-/// Counters that everybody adds to: an addition counts once, whoever made it and whatever became of its answer.
-///
-/// Additions are conditional writes.
 import JSON
 
+/// Increments shared counters with conditional writes. An increment must count at most once, even if its response is
+/// lost.
 public struct CounterWorkload: Workload {
     public let name = "counter"
-    public let summary = "clients add to counters and read them; nothing may be added twice or be lost"
+    public let summary = "clients increment and read counters; no increment may be lost or applied twice"
     private static let counters = 4
     private static let attemptsMax = 8
 

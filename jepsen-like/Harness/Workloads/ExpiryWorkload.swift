@@ -2,12 +2,13 @@ import Client
 import HistoryCheckers
 import JSON
 
-/// Memories with a short life: there until their time is over, and gone on every node afterwards.
+/// Stores memories with short TTLs. Each must be visible until it expires, and gone on every node afterwards.
 ///
-/// Lifetimes are a few seconds, so the clocks must be right. Use other workloads with clock faults.
+/// The TTLs are a few seconds, so the clocks must be correct. Use other workloads with clock faults.
 public struct ExpiryWorkload: Workload {
     public let name = "expiry"
-    public let summary = "memories live for seconds; none may vanish early or be seen late"
+    public let summary =
+        "memories have TTLs of a few seconds; none may disappear early or stay visible after it expires"
 
     public init() {}
     public func problem(with database: any Database) -> String? { needsMneme(database) }
@@ -29,7 +30,7 @@ public struct ExpiryWorkload: Workload {
     }
 
     private static func look(_ id: JSONValue, _ worker: inout Worker) async {
-        // A list leaves out what has expired; a single memory is shown until it is collected.
+        // Use a list, which leaves out expired memories. A read by id returns them until they are garbage-collected.
         let target = "/api/v1/memories?limit=1000&namespace=mortals"
         let isThere = { (body: JSONValue) -> JSONValue in
             .bool((body["memories"]?.arrayValue ?? []).contains { $0["id"] == id })
@@ -40,9 +41,9 @@ public struct ExpiryWorkload: Workload {
     }
 
     public func finish(_ worker: inout Worker) async {
-        // The first ones have been gone for long, the last may still be there.
-        let mortals = worker.bed.remembered("mortals")
-        for id in mortals.prefix(15) + mortals.suffix(15) { await Self.look(id, &worker) }
+        // The oldest memories expired long ago, and the newest may still be live.
+        let ids = worker.bed.remembered("mortals")
+        for id in ids.prefix(15) + ids.suffix(15) { await Self.look(id, &worker) }
     }
 
     public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] { [ExpiryJudge.judge(calls)] }

@@ -2,16 +2,16 @@ import Client
 import HistoryCheckers
 import JSON
 
-/// Memories that need the approval of two agents before they are stored.
+/// Proposes memories that need the approval of two agents before they are stored.
 ///
-/// An agent may vote twice, or after the decision, but only on something that was proposed.
+/// An agent may vote twice or after the decision, but only on an existing proposal.
 public struct GovernanceWorkload: Workload {
     public let name = "governance"
-    public let summary = "agents propose, approve and reject; each proposal is decided once and carried out once"
+    public let summary = "agents propose, approve and reject; each proposal must be decided once and executed once"
     private static let agents = ["ada", "bob", "cyd", "dan", "eve"]
     private static let quorum = 2
     private static let namespace = "governed"
-    /// Of the proposals, until two in a row are equal.
+    /// The maximum number of times that the proposals are read to get two equal results in a row.
     private static let readingsMax = 20
 
     public init() {}
@@ -49,7 +49,7 @@ public struct GovernanceWorkload: Workload {
         let decision = worker.dice.chance(1, of: 8) ? "reject" : "approve"
         let agents = Self.agents.shuffled(using: &worker.dice)
         let answer = await Self.vote(decision, on: pending, by: agents[0], &worker)
-        // Sent again by others who have not heard of the decision, an approval must not carry it out again.
+        // Late approvals from agents that are unaware of the decision must not execute the action again.
         guard case .ok(let body, _, _) = answer, body["executed"] == true, worker.dice.chance(1, of: 2) else { return }
         for agent in agents.prefix(3) { await Self.vote("approve", on: pending, by: agent, &worker) }
     }
@@ -83,8 +83,8 @@ public struct GovernanceWorkload: Workload {
         }
     }
 
-    /// A vote without an answer may still take effect. The memories belong to the proposals when these were the same
-    /// before and after: nothing was decided meanwhile.
+    /// Reads the proposals and the memories as a consistent pair. A vote that got no response may still take effect, so
+    /// the proposals are read before and after the memories until they are unchanged.
     static func outcome(proposals: () async -> Answer, memories: () async -> Answer) async -> Answer {
         var last = await proposals()
         for _ in 1..<readingsMax {
@@ -110,7 +110,8 @@ public struct GovernanceWorkload: Workload {
         return (
             action["id"]?.stringValue ?? "",
             [
-                // One command approves and carries out, whatever there is to be seen of it.
+                // One command both approves and executes an action, so "approved" means executed even if no memory is
+                // visible.
                 "status": .string(status == "approved" ? "executed" : status),
                 "approvals": .array((action["approvals"]?.arrayValue ?? []).compactMap { $0["agent_id"] }),
                 "executed": .integer(Int64(executed)),

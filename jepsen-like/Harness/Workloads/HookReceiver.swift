@@ -1,18 +1,16 @@
 import HistoryCheckers
-/// A listener for webhooks that notes every delivery in the history and answers 200.
-///
-/// It answers only after the event is recorded.
 import JSON
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 
+/// An HTTP server that records every webhook delivery in the history, and only then responds with 200.
 final class HookReceiver: Sendable {
     let url: String
     private let channel: any Channel
 
-    /// - Parameters:
-    ///   - process: its number in the history; below that of the fault injector, so that no client has it.
+    /// - Parameter process: The receiver's process number in the history. It must be below the nemesis's, so that no
+    ///   client has it.
     init(name: String, process: Int, recorder: Recorder) async throws(HarnessError) {
         do {
             channel = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
@@ -25,13 +23,13 @@ final class HookReceiver: Sendable {
                 }
                 .bind(host: "127.0.0.1", port: 0).get()
         } catch {
-            throw HarnessError("no port for a receiver of webhooks: \(error)")
+            throw HarnessError("cannot bind a port for the webhook receiver: \(error)")
         }
         url = "http://127.0.0.1:\(channel.localAddress?.port ?? 0)/\(name)"
     }
 
     func stop() async {
-        // It may be closed already; then there is nothing to do.
+        // An error only means that the channel is already closed.
         try? await channel.close()
     }
 }
@@ -67,7 +65,7 @@ private final class HookHandler: ChannelInboundHandler {
     }
 
     private func note() {
-        // A body that is no JSON is an event without a memory, which the judge will not like.
+        // A body that is not JSON is recorded as an event without a memory, which the checker then reports.
         let memory = JSONValue(bytes: Array(body.readableBytesView))?["memory_id"] ?? .null
         let value: JSONValue = [
             "watcher": .string(name), "memory": memory, "delivery": delivery.map { .string($0) } ?? .null,

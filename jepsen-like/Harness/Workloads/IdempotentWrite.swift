@@ -1,22 +1,22 @@
 import Client
 import JSON
 
-/// A write that is sent again until its end is known, always under the same key.
+/// Retries a write with the same idempotency key until its outcome is known.
 ///
-/// This is how clients of Mneme are told to behave, and what makes "exactly once" visible: whatever happens to
-/// answers, the change is there once. Retries go through other nodes. A changed request must never reuse a key.
+/// Mneme's clients are expected to retry this way, and it makes exactly-once behaviour testable: the change must apply
+/// once even if responses are lost. Retries go through other nodes. A changed request must never reuse a key.
 extension Worker {
     private static let attemptsMax = 8
 
-    /// Each client counts for itself, as clients do that know nothing of each other: whoever tells keys apart by a part of
-    /// them confuses two clients.
+    /// Returns a new idempotency key. Each client has its own counter, as independent clients would, so a server that
+    /// compares only part of a key would confuse two clients.
     func freshKey() -> String {
         let kind = "keys of \(number)"
         bed.remember(kind, .null)
         return "client\(number)-\(bed.remembered(kind).count)"
     }
 
-    /// - Returns: the first definite answer, or the last unknown one.
+    /// - Returns: The first definite result, or the last unknown one.
     func sendUntilKnown(_ request: ClientRequest, from place: Int) async -> Answer {
         var request = request
         if request.idempotencyKey == nil { request.idempotencyKey = freshKey() }
@@ -28,13 +28,15 @@ extension Worker {
             case .ok, .mismatch: return answer
             case .unknown(let reason):
                 if bed.isClientBroken {
-                    // The bug: no answer is taken for a failure, and the same write gets another key.
+                    // The deliberate bug: a lost response is treated as a failure, and the write is retried with a new
+                    // key.
                     request.idempotencyKey = freshKey()
                 } else {
                     mayHaveHappened = reason
                 }
             case .failed(let reason):
-                // "Nothing was written" is said of this copy of the request, not of one that was sent before it.
+                // A failure applies only to this attempt. An earlier attempt with an unknown outcome may still take
+                // effect.
                 guard mayHaveHappened != nil || reason.hasPrefix("503") || reason.hasPrefix("cannot") else {
                     return answer
                 }

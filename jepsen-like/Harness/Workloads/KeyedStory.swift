@@ -1,9 +1,10 @@
-// What the workloads about keys share. Keys stay optional in their runs, because the harness itself asks without one.
-// A key that is sent is judged just as in a closed cluster.
-
 import Client
 import JSON
 
+/// An API key created by one of the `keys`, `rights` and `signatures` workloads.
+///
+/// Authentication stays optional in these runs, because the harness sends its own requests without a key. A key that is
+/// sent is checked exactly as if authentication were required.
 struct IssuedKey {
     static let path = "/cluster/v1/keys"
     private static let kind = "administrator"
@@ -13,7 +14,8 @@ struct IssuedKey {
 
     init?(_ answer: JSONValue?) {
         guard let id = answer?["id"]?.stringValue, let secret = answer?["secret"]?.stringValue else { return nil }
-        (self.id, self.secret) = (id, secret)
+        self.id = id
+        self.secret = secret
     }
 
     static func administrator(of bed: TestBed) -> IssuedKey? { IssuedKey(bed.remembered(kind).first) }
@@ -21,7 +23,9 @@ struct IssuedKey {
     static func makeFirst(_ bed: TestBed) async throws(HarnessError) {
         let body: JSONValue = ["agent_id": "harness", "gradually": true, "grants": [grant("admin", "**")]]
         let answer = await MnemeDatabase.send(.post(path, body), on: NodeConnection(bed.database.endpoint(of: 0)))
-        guard case .ok(let key, _, _) = answer else { throw HarnessError("the first key was not made: \(answer)") }
+        guard case .ok(let key, _, _) = answer else {
+            throw HarnessError("cannot create the administrator key: \(answer)")
+        }
         bed.remember(kind, key)
     }
 
@@ -41,8 +45,10 @@ struct IssuedKey {
 }
 
 extension Worker {
-    /// Sends a request once, and records its status, and what `shown` finds in the body, beside what was promised.
-    /// - Returns: the body if the promise was kept; nil ends a story, whose next steps would build on this one.
+    /// Sends a request once, and records the expected result together with the status and what `summarize` extracts
+    /// from the body.
+    /// - Returns: The body if the result was as expected. Otherwise nil, which ends a scenario because its later steps
+    ///   depend on this one.
     @discardableResult
     mutating func expect(
         _ status: Int, _ promise: String, _ request: ClientRequest, at place: Int? = nil,
@@ -54,7 +60,7 @@ extension Worker {
             "promise": .string(promise), "request": .string("\(request.method) \(request.target)"), "expects": expected,
         ]
         let place = place ?? Int.random(in: 0..<bed.database.founderCount, using: &dice)
-        var kept: JSONValue?
+        var matchingBody: JSONValue?
         await perform(request.method == "GET" ? "look" : "change", input, at: place) { connection in
             let response: HTTPResponse
             do { response = try await connection.send(request, within: .seconds(1)) } catch {
@@ -65,10 +71,10 @@ extension Worker {
             }
             let body = JSONValue(bytes: response.bodyBytes) ?? .null
             let found: JSONValue = ["status": .integer(Int64(response.status)), "found": shown(body) ?? .null]
-            if found == expected { kept = body }
+            if found == expected { matchingBody = body }
             return .ok(found, version: nil, index: MnemeDatabase.index(response))
         }
-        return kept
+        return matchingBody
     }
 
     mutating func issueKey(for agent: String, _ grants: [JSONValue], by administrator: IssuedKey) async -> IssuedKey? {

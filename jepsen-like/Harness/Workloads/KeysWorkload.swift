@@ -2,10 +2,11 @@ import Client
 import HistoryCheckers
 import JSON
 
-/// A key is made, used and ended, and after each answer every node is asked at once, while some may not have heard yet.
+/// Creates, uses and revokes or rotates keys. Right after each change, every node is queried, although some may not
+/// have applied it yet.
 public struct KeysWorkload: Workload {
     public let name = "keys"
-    public let summary = "a key works on every node once it is made, and on none once it is revoked or rotated"
+    public let summary = "a key must work on every node once it is created, and on none once it is revoked or rotated"
 
     private static let ended = "ended keys"
 
@@ -15,7 +16,7 @@ public struct KeysWorkload: Workload {
     public func prepare(_ bed: TestBed) async throws(HarnessError) { try await IssuedKey.makeFirst(bed) }
 
     public func step(_ worker: inout Worker) async {
-        // Nodes have restarted or taken a snapshot since some of these ended.
+        // Retry an old key, because nodes may have restarted or installed a snapshot since it was revoked.
         if let old = IssuedKey(worker.bed.recent(Self.ended, among: 1_000, &worker.dice)) {
             await worker.expect(401, "ended", old.store("late", in: "keys"))
         }
@@ -47,7 +48,7 @@ public struct KeysWorkload: Workload {
     public func finish(_ worker: inout Worker) async {
         await step(&worker)
         guard let root = IssuedKey.administrator(of: worker.bed) else { return }
-        // A write with an ended key must not have taken effect, even if its answer was lost.
+        // A write with a revoked key must not have taken effect, even if its response was lost.
         await worker.expect(200, "unwritten", root.request("GET", "/api/v1/search?q=late&namespace=keys"), finding: 0) {
             $0["count"]
         }

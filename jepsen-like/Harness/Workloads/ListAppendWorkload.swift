@@ -1,13 +1,13 @@
 import HistoryCheckers
-/// Transactions over lists: each appends to some and reads others, all or nothing.
-///
-/// Four lists live in one register, and a transaction is a conditional write of that register: it holds only if
-/// nobody else has changed it since it was read. The reads of a failed attempt are never reported.
 import JSON
 
+/// Runs atomic transactions that append to some lists and read others.
+///
+/// Four lists are stored in one register, and a transaction is a conditional write of that register, so it commits only
+/// if the register is unchanged since it was read. The reads of a failed attempt are never recorded.
 public struct ListAppendWorkload: Workload {
     public let name = "list-append"
-    public let summary = "transactions append to lists and read them, and must all fit one order"
+    public let summary = "transactions append to lists and read them; they must be serializable"
     private static let documentsAtOnce = 4
     private static let listsPerDocument = 4
     private static let transactionsPerDocument = 250
@@ -34,7 +34,7 @@ public struct ListAppendWorkload: Workload {
         await worker.perform("txn", .array(steps)) { connection in
             for _ in 0..<attemptsMax {
                 let found = await database.perform(.read(document), on: connection)
-                // A read that failed leaves nothing behind.
+                // A failed read has no effect, so the transaction fails too.
                 guard case .ok(let value, let version, let index) = found else { return found }
                 let (results, changed) = execute(steps, on: value.objectValue ?? JSONObject())
                 guard let changed else { return .ok(results, version: version, index: index) }
@@ -50,7 +50,8 @@ public struct ListAppendWorkload: Workload {
         }
     }
 
-    /// - Returns: the steps with what they read, and the document after them; nil when nothing was appended.
+    /// Returns the steps with their read results filled in, and the updated document, which is nil if nothing was
+    /// appended.
     static func execute(_ steps: [JSONValue], on document: JSONObject) -> (JSONValue, JSONObject?) {
         var (document, hasChanged) = (document, false)
         let results = steps.map { step -> JSONValue in

@@ -2,21 +2,21 @@ import Client
 import HistoryCheckers
 import JSON
 
-/// Memories that were promised an hour or more. No run is that long, so none may vanish in one, whatever clocks say,
-/// and nobody who recalls a memory may take any of its life.
+/// Stores memories with TTLs of an hour or more, and checks that neither recalls nor wrong clocks shorten them.
 ///
-/// Expired memories are collected every second. Some titles are imported again while the memory before is over, and
-/// waits to be collected: they have a new life. The workload tracks each memory's promised life and the latest expiry
-/// that anybody has seen. It never shortens a life on purpose once others know the memory.
+/// No run lasts that long, so no memory may expire during one. Expired memories are garbage-collected every second.
+/// Some titles are imported again while their previous memory has expired but is not yet collected, and must then get a
+/// new TTL. The workload tracks each memory's guaranteed expiry and the latest expiry that any client has seen. It
+/// never shortens a TTL once other clients know the memory.
 public struct LivesWorkload: Workload {
     public let name = "lives"
-    public let summary = "memories live for an hour or more; no recall, import or wrong clock may take any of it"
+    public let summary = "memories have TTLs of an hour or more; no recall, import or wrong clock may shorten them"
     public let serveArguments = ["--gc-interval", "1"]
     private static let namespace = "lives"
     private static let kind = "lives"
-    /// An hour, a day, a month, a year.
+    /// TTLs of an hour, a day, a month and a year.
     private static let lives: [Int64] = [3_600, 86_400, 2_592_000, 31_536_000]
-    /// Nodes whose clocks differ by ten seconds go by their own.
+    /// Allows for clock skew, because nodes whose clocks differ by up to ten seconds each use their own.
     private static let toleranceSeconds: Int64 = 30
 
     public init() {}
@@ -24,31 +24,31 @@ public struct LivesWorkload: Workload {
 
     public func step(_ worker: inout Worker) async {
         let draw = Int.random(in: 0..<20, using: &worker.dice)
-        // Few at a time, so that some are recalled often enough to be promoted.
-        guard draw > 3, let life = worker.bed.recent(Self.kind, among: 12, &worker.dice) else {
+        // Pick among only a few memories, so that some are recalled often enough to be promoted.
+        guard draw > 3, let memory = worker.bed.recent(Self.kind, among: 12, &worker.dice) else {
             return draw == 0 ? await Self.revive(&worker) : await Self.begin(&worker)
         }
-        if draw < 14 { await Self.recall(life, &worker) } else { await Self.look(life, &worker) }
+        if draw < 14 { await Self.recall(memory, &worker) } else { await Self.look(memory, &worker) }
     }
 
     private static func begin(_ worker: inout Worker) async {
         let number = worker.bed.uniqueNumber()
         let (word, isShort) = (MemoryWorkload.word(number), worker.dice.chance(1, of: 2))
-        // Recalls leave a life alone that was set, so half of them are the usual ones of their tiers.
-        let isSet = worker.dice.chance(1, of: 2)
-        let usual: Int64 = isShort ? 21_600 : 604_800
-        let seconds = isSet ? worker.dice.pick(lives) : usual
+        // Recalls do not change an explicit expiry, so half of the memories use their tier's default TTL.
+        let isExplicit = worker.dice.chance(1, of: 2)
+        let defaultTTL: Int64 = isShort ? 21_600 : 604_800
+        let seconds = isExplicit ? worker.dice.pick(lives) : defaultTTL
         let body: JSONValue = [
             "title": .string("life \(number)"), "content": .string("there is a \(word) in it"),
             "namespace": .string(namespace), "tier": isShort ? "short" : "mid",
-            "ttl_secs": isSet ? .integer(seconds) : .null,
+            "ttl_secs": isExplicit ? .integer(seconds) : .null,
         ]
         let promised = UnixSeconds.now + seconds - toleranceSeconds
         guard let id = await worker.tell("store", .post("/api/v1/memories", body))?["id"] else { return }
         await look(["id": id, "word": .string(word), "end": .integer(promised)], &worker)
     }
 
-    /// Ends a life, and imports another of the same name before anybody has collected the first.
+    /// Expires a memory, then imports one with the same title before the first is garbage-collected.
     private static func revive(_ worker: inout Worker) async {
         let number = worker.bed.uniqueNumber()
         let (word, title) = (MemoryWorkload.word(number), JSONValue.string("life \(number)"))
@@ -66,14 +66,14 @@ public struct LivesWorkload: Workload {
         ]
         let second = ClientRequest.post("/api/v1/import", ["memories": [row]])
         guard await worker.tell("import", second) != nil else { return }
-        let life: JSONValue = ["id": id, "word": .string(word), "end": .null]
-        await recall(life, as: "import", &worker)
-        await look(life, &worker)
+        let tracked: JSONValue = ["id": id, "word": .string(word), "end": .null]
+        await recall(tracked, as: "import", &worker)
+        await look(tracked, &worker)
     }
 
-    /// What is over is not found.
-    private static func recall(_ life: JSONValue, as promise: JSONValue = "life", _ worker: inout Worker) async {
-        let (id, word) = (life["id"] ?? .null, life["word"]?.stringValue ?? "")
+    /// Checks that a recall finds the memory. A recall does not return expired memories.
+    private static func recall(_ tracked: JSONValue, as promise: JSONValue = "life", _ worker: inout Worker) async {
+        let (id, word) = (tracked["id"] ?? .null, tracked["word"]?.stringValue ?? "")
         let input: JSONValue = ["promise": promise, "id": id, "expects": ["found": true]]
         let target = "/api/v1/recall?context=\(word)&namespace=\(namespace)&limit=5"
         await worker.look("recall", target, input) { body in
@@ -81,13 +81,14 @@ public struct LivesWorkload: Workload {
         }
     }
 
-    /// The end may only have moved away, and for whoever wants to change it the memory is the same as before.
-    private static func look(_ life: JSONValue, _ worker: inout Worker) async {
-        let id = life["id"] ?? .null
+    /// Checks that the memory's expiry has not moved earlier and that its ETag is unchanged, so that conditional writes
+    /// still succeed.
+    private static func look(_ tracked: JSONValue, _ worker: inout Worker) async {
+        let id = tracked["id"] ?? .null
         var expected = JSONObject([("there", true)])
-        if let version = life["etag"] { expected["etag"] = version }
+        if let version = tracked["etag"] { expected["etag"] = version }
         let input: JSONValue = [
-            "promise": "end", "id": id, "expects": .object(expected), "least": ["end": life["end"] ?? .null],
+            "promise": "end", "id": id, "expects": .object(expected), "least": ["end": tracked["end"] ?? .null],
         ]
         let shown = { (body: JSONValue) -> JSONValue in
             let memory = body["memory"] ?? .null
@@ -99,11 +100,11 @@ public struct LivesWorkload: Workload {
         guard let body = await worker.look("look", "/api/v1/memories/\(id.stringValue ?? "")", input, shown: shown)
         else { return }
         let seen = shown(body)
-        guard seen["there"] == true, life["etag"] == nil || seen["end"] != life["end"] else { return }
+        guard seen["there"] == true, tracked["etag"] == nil || seen["end"] != tracked["end"] else { return }
         worker.bed.remember(
             kind,
             [
-                "id": id, "word": life["word"] ?? .null, "end": seen["end"] ?? .null,
+                "id": id, "word": tracked["word"] ?? .null, "end": seen["end"] ?? .null,
                 "etag": seen["etag"] ?? .null,
             ])
     }
@@ -111,10 +112,10 @@ public struct LivesWorkload: Workload {
     public func finish(_ worker: inout Worker) async {
         await Self.revive(&worker)
         let lives = worker.bed.remembered(Self.kind)
-        // The same questions to every node.
-        for life in MemoryWorkload.lastOnes(lives) {
-            await Self.recall(life, &worker)
-            await Self.look(life, &worker)
+        // Send the same queries to every node.
+        for tracked in MemoryWorkload.lastOnes(lives) {
+            await Self.recall(tracked, &worker)
+            await Self.look(tracked, &worker)
         }
     }
 

@@ -4,14 +4,14 @@ import Drills
 import HistoryCheckers
 import JSON
 
-/// Memories that are asked for by their meaning alone, on any node: whichever way a node came by its state, it has to
-/// know the vectors as well as the rows.
+/// Recalls memories by vector search alone. Every node must have the vectors as well as the rows, whether its state
+/// came from the log or a snapshot.
 ///
-/// A vector may come a moment after its memory. So a memory has to be found from the first time on that anybody found
-/// it. Memories may be deleted but are never changed, because the new vector could be late again.
+/// A vector may be computed shortly after its memory is stored, so a memory must be found only once some client has
+/// found it. Memories are deleted but never updated, because the new vector could be late again.
 public struct MeaningWorkload: Workload {
     public let name = "meaning"
-    public let summary = "memories are found by meaning alone through all nodes; needs --model"
+    public let summary = "memories are recalled by vector search alone through all nodes; needs --model"
     private static let hitsMax = 20
     private static let lastQuestions = 120
 
@@ -19,22 +19,22 @@ public struct MeaningWorkload: Workload {
     public func problem(with database: any Database) -> String? {
         if let problem = needsMneme(database) { return problem }
         guard let mneme = database as? MnemeDatabase, mneme.options.modelDirectory == nil else { return nil }
-        return "\(name) needs an embedding model: name its directory with --model"
+        return "\(name) needs an embedding model: pass its directory with --model"
     }
 
     public func step(_ worker: inout Worker) async {
         let draw = Int.random(in: 0..<10, using: &worker.dice)
-        guard draw >= 3, let told = worker.bed.recent("told", among: 60, &worker.dice) else {
+        guard draw >= 3, let stored = worker.bed.recent("told", among: 60, &worker.dice) else {
             return await Self.store(&worker)
         }
         switch draw {
         case 3:
-            let id = told["id"] ?? .null
+            let id = stored["id"] ?? .null
             await worker.perform("delete", id, shown: { _ in .null }) {
                 await MnemeDatabase.send(
                     ClientRequest(method: "DELETE", target: "/api/v1/memories/\(id.stringValue ?? "")"), on: $0)
             }
-        case 4..<7: await Self.ask(told, isKnown: false, &worker)
+        case 4..<7: await Self.ask(stored, isKnown: false, &worker)
         default:
             guard let found = worker.bed.recent("found", among: 400, &worker.dice) else { return }
             await Self.ask(found, isKnown: true, &worker)
@@ -56,7 +56,7 @@ public struct MeaningWorkload: Workload {
         }
     }
 
-    /// - Parameter isKnown: somebody found it before, so it has to be found.
+    /// - Parameter isKnown: Whether a client has already found the memory, in which case this recall must find it too.
     private static func ask(_ memory: JSONValue, isKnown: Bool, _ worker: inout Worker) async {
         guard let id = memory["id"], let text = memory["text"] else { return }
         var query = QueryString()
@@ -77,12 +77,13 @@ public struct MeaningWorkload: Workload {
         worker.bed.remember("found", memory)
     }
 
-    /// Old and new ones: a node may lack only what came before the snapshot that it got.
+    /// Recalls both old and new memories, because a node may lack only the vectors from before a snapshot that it
+    /// installed.
     public func finish(_ worker: inout Worker) async {
         let found = worker.bed.remembered("found")
         let distance = max(1, found.count / Self.lastQuestions)
-        for place in stride(from: 0, to: found.count, by: distance) {
-            await Self.ask(found[place], isKnown: true, &worker)
+        for position in stride(from: 0, to: found.count, by: distance) {
+            await Self.ask(found[position], isKnown: true, &worker)
         }
     }
 

@@ -2,21 +2,21 @@ import Client
 import HistoryCheckers
 import JSON
 
-/// Memories as agents use them: stored, changed, deleted, and found again by words and by meaning, at once and on any
-/// node.
+/// Stores, updates and deletes memories as agents do, and immediately searches and recalls them on any node.
 ///
-/// Every content has one word of its own, and a search asks for exactly that. Each has a crowded word too, which a
-/// third of all share; asked for within a namespace or a tag of one memory, it has to lead to that one, however many
-/// others have it. Each memory is also a register, so every write that is compared later must be conditional.
+/// Each memory's content has one unique word, which searches look for. It also has a common word that a third of all
+/// memories share. A search for the common word within a namespace or tag that has only one memory must find that
+/// memory, however many others contain the word. Each memory is also checked as a register, so every write that is
+/// compared later must be conditional.
 public struct MemoryWorkload: Workload {
     public let name = "memories"
-    public let summary = "memories are stored, changed, deleted and searched through all nodes"
+    public let summary = "memories are stored, updated, deleted and searched through all nodes"
     private static let namespace = "notes"
-    /// Three, so that none stands in most memories: such a word says nothing, and rankings may leave it out.
+    /// There are three, so that none occurs in most memories. Ranking may ignore a word that common.
     private static let crowdedWords = ["lantern", "harbour", "orchard"]
-    /// Of a search within a corner: far fewer than share its word.
+    /// The limit of a filtered search, which is far lower than the number of memories that contain its word.
     private static let cornerHitsMax = 3
-    /// How many are looked at again at the end: the newest, and of all before them.
+    /// How many of the newest memories, and how many of the older ones, the final reads cover.
     private static let lastLooks = (newest: 20, older: 40)
 
     public init() {}
@@ -64,7 +64,8 @@ public struct MemoryWorkload: Workload {
 
     private static func crowdedWord(_ number: Int) -> String { crowdedWords[number % crowdedWords.count] }
 
-    /// Letters only, so that no tokeniser cuts it, and none that stemming would shorten.
+    /// Returns a unique word. It has only letters, so that no tokenizer splits it, and no suffix that stemming would
+    /// remove.
     static func word(_ number: Int) -> String {
         let letters = Array("bcdfghjkmpqtvwxz")
         return "zq" + String((0..<6).map { letters[number >> (4 * $0) & 15] }) + "o"
@@ -94,8 +95,8 @@ public struct MemoryWorkload: Workload {
         _ word: String, _ filter: String, limit: Int, _ input: JSONValue, _ worker: inout Worker
     ) async {
         let isRecall = worker.dice.chance(1, of: 2)
-        let question = isRecall ? "recall?touch=false&context=\(word)" : "search?q=\(word)"
-        let target = "/api/v1/\(question)&\(filter)&limit=\(limit)"
+        let query = isRecall ? "recall?touch=false&context=\(word)" : "search?q=\(word)"
+        let target = "/api/v1/\(query)&\(filter)&limit=\(limit)"
         let ids = { (body: JSONValue) -> JSONValue in
             .array(((body["memories"] ?? body["results"])?.arrayValue ?? []).compactMap { $0["id"] })
         }
@@ -104,8 +105,8 @@ public struct MemoryWorkload: Workload {
         }
     }
 
-    /// A memory alone in its namespace, and alone with its tag. It is long, so that rankings by words prefer the crowd, and
-    /// nobody changes it.
+    /// Stores a memory with its own namespace and tag, which is never updated. It is long, so that keyword ranking
+    /// prefers other memories with the same word.
     private static func storeInCorner(_ number: Int, _ worker: inout Worker) async {
         let (corner, word) = ("corner\(number)", crowdedWord(number))
         let content = "of all that was said on that long evening she only remembers the \(word) beside the gate"
@@ -131,11 +132,11 @@ public struct MemoryWorkload: Workload {
     }
 
     public func finish(_ worker: inout Worker) async {
-        // The oldest have the largest crowd before them.
+        // Include the oldest, which the most other memories can outrank.
         let corners = worker.bed.remembered("corners")
-        for (place, corner) in (corners.prefix(20) + corners.dropFirst(20).suffix(20)).enumerated() {
-            // The same question to every node, so that it is known whether any of them answered it.
-            await Self.findInCorner(corner, by: place.isMultiple(of: 2) ? "namespace" : "tags", &worker)
+        for (position, corner) in (corners.prefix(20) + corners.dropFirst(20).suffix(20)).enumerated() {
+            // Send the same query to every node, so that the harness can check that at least one responded to it.
+            await Self.findInCorner(corner, by: position.isMultiple(of: 2) ? "namespace" : "tags", &worker)
         }
         for known in Self.lastOnes(worker.bed.remembered("memories")) {
             await Self.find(known["word"]?.stringValue ?? "", &worker)
@@ -143,7 +144,7 @@ public struct MemoryWorkload: Workload {
         }
     }
 
-    /// From the whole run: what a node lacks may be older than the snapshot that it got.
+    /// Samples the memories of the whole run, because a node may lack data from before a snapshot that it installed.
     static func lastOnes(_ memories: [JSONValue]) -> [JSONValue] {
         let older = memories.dropLast(lastLooks.newest)
         let distance = max(1, (older.count + lastLooks.older - 1) / lastLooks.older)
@@ -154,8 +155,8 @@ public struct MemoryWorkload: Workload {
         [MemoryJudge.judge(calls), RegisterJudge.judge(Self.registers(calls), limits: limits)]
     }
 
-    /// The same calls as reads and writes of one register for each memory. Nobody can ask for a memory before its store was
-    /// acknowledged, so a store without an answer is of no register.
+    /// Converts the operations to reads and writes of one register per memory. No client knows a memory's id before its
+    /// store is acknowledged, so unacknowledged stores are left out.
     static func registers(_ calls: [Call]) -> [Call] {
         calls.compactMap { call in
             var call = call
@@ -163,15 +164,18 @@ public struct MemoryWorkload: Workload {
             case "store":
                 guard call.outcome == .ok else { return nil }
                 call.key = call.output["id"]?.stringValue
-                (call.function, call.input) = ("write", call.input["content"] ?? .null)
+                call.function = "write"
+                call.input = call.input["content"] ?? .null
                 call.output = call.input
             case "update":
-                // Of a memory that is gone by then it fails, and changes nothing.
+                // An update of a memory that has been deleted fails and changes nothing.
                 call.key = call.input["id"]?.stringValue
-                (call.function, call.input) = ("write", call.input["content"] ?? .null)
+                call.function = "write"
+                call.input = call.input["content"] ?? .null
             case "delete":
                 call.key = call.input.stringValue
-                (call.function, call.input) = ("write", .null)
+                call.function = "write"
+                call.input = .null
             case "get":
                 call.key = call.input.stringValue
                 call.function = "read"

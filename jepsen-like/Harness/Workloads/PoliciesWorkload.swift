@@ -2,15 +2,16 @@ import Client
 import HistoryCheckers
 import JSON
 
-/// Two namespaces in which nothing is stored without approval, and agents who try every way in.
+/// Tries every way of writing into two namespaces whose policies require approval.
 ///
-/// The memories that hold the policies were stored for three seconds. One is then left alone, the other is stored again
-/// and changed all the time. The policies stay, until somebody ends them. The workload never approves anything.
+/// The memories that hold the policies have a TTL of three seconds. One is then left alone, and the other is repeatedly
+/// stored again and updated. The policies must stay in force until they are explicitly cleared. The workload never
+/// approves anything.
 public struct PoliciesWorkload: Workload {
     public let name = "policies"
-    public let summary = "a policy holds at every door, and ends only when somebody ends it"
+    public let summary = "a policy must apply to every kind of write, and stay in force until it is cleared"
     public let serveArguments = ["--gc-interval", "1"]
-    /// That of which the rules are left alone, and that of which they are said again.
+    /// The namespace whose policy memory is left alone, and the one whose policy memory is rewritten.
     private static let namespaces = ["guarded", "spoken"]
     private static let memories = "/api/v1/memories"
     private static let policy: JSONValue = ["governance": ["write": "approve", "delete": "approve"]]
@@ -61,9 +62,9 @@ public struct PoliciesWorkload: Workload {
         }
     }
 
-    // MARK: the doors
+    // MARK: Write paths
 
-    /// - Parameter namespace: nil: one of the two.
+    /// - Parameter namespace: The namespace, or nil for one of the two governed namespaces.
     private static func memory(_ number: Int, in namespace: String? = nil) -> JSONValue {
         let namespace = namespace ?? namespaces[number % 2]
         return ["title": .string("entry \(number)"), "content": "without approval", "namespace": .string(namespace)]
@@ -88,7 +89,7 @@ public struct PoliciesWorkload: Workload {
         await worker.tell("move", move, promise) { ["is_refused": .bool($0["refused"] != nil)] }
     }
 
-    /// A namespace of its own, whose policy somebody ends.
+    /// Sets a policy on a new namespace, clears it, and checks that it applies only while it is set.
     private static func end(_ number: Int, _ worker: inout Worker) async {
         let namespace = "guarded-\(number)"
         let standard = "/api/v1/namespaces/\(namespace)/standard"
@@ -119,7 +120,7 @@ public struct PoliciesWorkload: Workload {
             await Self.end(number, &worker)
             await Self.read(&worker)
         }
-        // Whatever way was found in.
+        // The namespaces must still be empty, whichever write paths were tried.
         for namespace in Self.namespaces {
             let promise: JSONValue = ["promise": "closed", "expects": ["memories": 0], "of": .string(namespace)]
             await worker.look("list", "\(Self.memories)?namespace=\(namespace)&limit=10", promise) { body in

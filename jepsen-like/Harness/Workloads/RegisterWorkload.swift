@@ -1,18 +1,18 @@
 import HistoryCheckers
-/// Registers that are read, written and compared-and-set by everybody: the plainest question about linearizability.
-///
-/// Keys live for about two hundred operations, so that each can be searched as a whole. Every written value is unique,
-/// so a read shows which write it saw.
 import JSON
 
+/// Reads, writes and compare-and-sets shared registers, which is the basic test of linearizability.
+///
+/// Each key is used for about two hundred operations, so that its whole history can be searched. Every written value is
+/// unique, so a read shows which write it saw.
 public struct RegisterWorkload: Workload {
     public let name: String
     public let summary: String
-    /// Reads rest on the leader's lease.
+    /// Whether reads are served under the leader lease.
     private let isLeased: Bool
     private let keysAtOnce: Int
     private static let operationsPerKey = 150
-    /// Of a client that reads by lease.
+    /// The number of keys that a lease-reading client reads in one step.
     private static let readsPerStep = 4
     private static let writePauseMilliseconds = 150.0
 
@@ -25,18 +25,19 @@ public struct RegisterWorkload: Workload {
 
     private init(leasedReadsOf keys: Int) {
         name = "leases"
-        summary = "the same with reads that rest on the leader's lease; they must not be older than others"
+        summary = "like register, but with reads under the leader lease, which must not be stale"
         isLeased = true
         keysAtOnce = keys
     }
 
-    /// Few keys: a lease that lasts too long shows only in what was written in the last moments.
+    /// The variant with lease reads. It uses few keys, because a lease that lasts too long shows only in the latest
+    /// writes.
     public static let leases = RegisterWorkload(leasedReadsOf: 4)
 
     public var serveArguments: [String] { isLeased ? ["--lease-reads"] : [] }
     public func problem(with database: any Database) -> String? {
         guard isLeased, !(database is MnemeDatabase) else { return nil }
-        return "\(name) is about reads by lease, of which \(database.name) has none"
+        return "\(name) tests lease reads, which \(database.name) does not support"
     }
 
     public func step(_ worker: inout Worker) async {
@@ -53,9 +54,9 @@ public struct RegisterWorkload: Workload {
         }
     }
 
-    /// Every second client only reads: one that writes through a leader that was cut off waits, and sees nothing of what
-    /// this leader still answers by its lease. Writers pause, so that some of them are not waiting when another node
-    /// begins to lead.
+    /// Half of the clients only read, because a client that writes through an isolated leader blocks and would miss
+    /// that leader's stale lease reads. Writers pause between writes, so that some are not blocked when a new leader is
+    /// elected.
     private func leasedStep(_ key: String, keys: Range<Int>, _ number: Int, _ worker: inout Worker) async {
         if worker.number.isMultiple(of: 2) || worker.bed.sabotage == .onlyReads {
             for key in keys.shuffled(using: &worker.dice).prefix(Self.readsPerStep) {
@@ -85,11 +86,12 @@ public struct RegisterWorkload: Workload {
         }
     }
 
-    /// Two requests, one operation: a stale read is no harm, because the version it found has to be there still.
+    /// Performs a compare-and-set as a read and a conditional write. A stale read is harmless, because the write
+    /// requires the version that was read.
     static func swap(_ key: String, _ value: JSONValue, _ worker: inout Worker) async {
         let database = worker.bed.database
         let connection = worker.connection(to: worker.home)
-        // What is there now, so that the comparison has a chance; it goes into the history as a read of its own.
+        // Read the current value so that the comparison can succeed. This read is a separate operation in the history.
         guard case .ok(let old, let version, _) = await read(key, at: worker.home, &worker) else { return }
         let pair: JSONValue = [old, value]
         await worker.perform("cas", key: key, pair, at: worker.home, shown: { _ in pair }) { _ in

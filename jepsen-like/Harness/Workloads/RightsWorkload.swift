@@ -2,10 +2,11 @@ import Client
 import HistoryCheckers
 import JSON
 
-/// A tenant may write in one subtree and read one namespace more. Its neighbour's name begins like its own.
+/// Tests the permissions of a tenant's key, which may write one subtree and read one other namespace. A neighbouring
+/// namespace has the tenant's name as a prefix.
 public struct RightsWorkload: Workload {
     public let name = "rights"
-    public let summary = "a key reads and changes what it was given and nothing else, also when a memory is moved away"
+    public let summary = "a key may read and change only what it was granted, even after a memory is moved"
 
     private static let memories = "/api/v1/memories/"
 

@@ -2,13 +2,16 @@ import Client
 import HistoryCheckers
 import JSON
 
-/// Random requests of all kinds, each through the next node, held against the model of the rules.
+/// Sends random requests of all kinds through the nodes in turn, and compares the responses with `RulesModel`.
 ///
-/// Each client tells one `RulesStory` after the other. A story ends early when no node says what became of a request.
+/// Each client runs one `RulesScenario` after another. A scenario ends early if no node reports the outcome of a
+/// request.
 public struct RulesWorkload: Workload {
     public let name = "rules"
-    public let summary = "random requests through all nodes agree with a model of who sees, who may and how long"
-    /// The model has to know when an expired memory is collected.
+    public let summary =
+        "random requests through all nodes must agree with a model of visibility, permissions and expiry"
+    /// Effectively disables periodic garbage collection, because the model must know when an expired memory is
+    /// collected.
     public let serveArguments = ["--gc-interval", "86400"]
     private static let steps = 100
     private static let attemptsMax = 12
@@ -16,7 +19,7 @@ public struct RulesWorkload: Workload {
     public init() {}
     public func problem(with database: any Database) -> String? { needsMneme(database) }
 
-    /// A dry run is answered only by a node that has reached the level of the rules.
+    /// Sends a dry run to each node, which succeeds only once the node is at the feature level that has these rules.
     public func prepare(_ bed: TestBed) async throws(HarnessError) {
         let request = ClientRequest.post("/api/v1/archive", ["ids": [], "dry_run": true])
         for place in 0..<bed.database.founderCount {
@@ -32,8 +35,8 @@ public struct RulesWorkload: Workload {
         let (bed, number) = (worker.bed, worker.bed.uniqueNumber())
         let connections = (0..<bed.database.founderCount).map { worker.connection(to: $0) }
         var turn = number
-        var story = RulesStory(number: number, seed: bed.seed, nowSeconds: UnixSeconds.now) { request in
-            // Every write has an idempotency key, so it may be sent until one node answers.
+        var scenario = RulesStory(number: number, seed: bed.seed, nowSeconds: UnixSeconds.now) { request in
+            // Every write has an idempotency key, so it can be retried until a node responds.
             for _ in 0..<attemptsMax where !(endsWithRun && bed.isOver) {
                 turn += 1
                 if let reply = await reply(to: request, on: connections[turn % connections.count]) { return reply }
@@ -44,21 +47,21 @@ public struct RulesWorkload: Workload {
         let promise: JSONValue = [
             "promise": "model", "story": .integer(Int64(number)), "expects": ["disagreement": .null],
         ]
-        // The model begins with nothing, and so must the story's namespaces.
+        // The model starts empty, so the scenario's namespaces must be empty too.
         let empty: JSONValue = ["promise": "empty", "expects": ["count": 0]]
-        await worker.look("list", "/api/v1/memories?namespace=\(story.tenant)", empty) {
+        await worker.look("list", "/api/v1/memories?namespace=\(scenario.tenant)", empty) {
             ["count": $0["count"] ?? .null]
         }
-        // A story is noted in parts, so that the history shows when the cluster answered.
-        var goesOn = true
-        for _ in 0..<steps / 2 where goesOn {
+        // Record the scenario in short parts, so that the history shows when the cluster was available.
+        var isRunning = true
+        for _ in 0..<steps / 2 where isRunning {
             await worker.perform("requests", promise) { _ in
-                let before = story.requestCount
+                let before = scenario.requestCount
                 do throws(RulesStory.End) {
-                    try await story.run(steps: 2)
-                    return .ok(["requests": .integer(Int64(story.requestCount - before))], version: nil, index: nil)
+                    try await scenario.run(steps: 2)
+                    return .ok(["requests": .integer(Int64(scenario.requestCount - before))], version: nil, index: nil)
                 } catch {
-                    goesOn = false
+                    isRunning = false
                     guard case .disagreement(let text) = error else { return .unknown("no node answered") }
                     return .ok(["disagreement": .string(text)], version: nil, index: nil)
                 }

@@ -1,12 +1,12 @@
 import HistoryCheckers
-/// Clients that go from node to node and must never see the past again.
-///
-/// Every written value is unique, so a read shows which write it saw.
 import JSON
 
+/// Tests session guarantees: a client that switches nodes must never see a state older than one it has already seen.
+///
+/// Every written value is unique, so a read shows which write it saw.
 public struct SessionWorkload: Workload {
     public let name = "sessions"
-    public let summary = "clients change nodes all the time and must find what they wrote and saw before"
+    public let summary = "clients keep switching nodes; they must see their own writes and never read an older state"
     private static let keys = 6
 
     public init() {}

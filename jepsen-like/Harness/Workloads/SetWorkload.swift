@@ -1,13 +1,13 @@
 import HistoryCheckers
-/// Sets to which everybody adds: nothing that was acknowledged may ever be missing.
-///
-/// In Mneme an element is a memory, so that this asks lists of memories as well. Each set stays small enough to be read
-/// as a whole.
 import JSON
 
+/// Adds elements to shared sets. An acknowledged element must never be missing from a read.
+///
+/// In Mneme an element is a memory, so this also tests listing memories. Each set stays small enough to be read in one
+/// request.
 public struct SetWorkload: Workload {
     public let name = "set"
-    public let summary = "clients add elements and read the whole set; what was acknowledged must stay"
+    public let summary = "clients add elements and read the whole set; no acknowledged element may be lost"
     private static let elementsPerSet = 300
 
     public init() {}

@@ -4,13 +4,13 @@ import JSON
 import MnemeCrypto
 import TextFormats
 
-/// An agent registers a public key, signs, forges, changes and revokes, each time through any node.
+/// Registers a public key, then signs, forges, updates and revokes, sending each request through a random node.
 public struct SignaturesWorkload: Workload {
     public let name = "signatures"
-    public let summary = "on every node a memory is attested exactly as long as it says what was signed"
+    public let summary = "on every node, a memory must be attested exactly as long as it matches what was signed"
 
     private static let signers = "/api/v2/signers"
-    /// A cluster keeps every signer, and has room for 10 000.
+    /// A cluster never forgets a signer and holds at most 10,000, and each scenario registers one.
     private static let storiesMax = 9_000
 
     public init() {}

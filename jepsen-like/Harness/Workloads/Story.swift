@@ -2,15 +2,15 @@ import Client
 import Foundation
 import JSON
 
-/// Stories that one client tells about things of its own, so that it knows what has to come of them.
+/// Steps for scenarios in which one client works on its own data, and therefore knows which results to expect.
 ///
-/// A story stops after a step of unknown outcome.
+/// A scenario stops after a step with an unknown outcome.
 extension Worker {
-    /// A write, sent until its end is known.
+    /// Sends a write, and retries it until its outcome is known.
     /// - Parameters:
-    ///   - promise: what the answer is held to (`KeptPromiseJudge`); null for a step on the way.
-    ///   - shown: makes the noted result of the answer.
-    /// - Returns: the body of the answer; nil when the story ends here.
+    ///   - promise: The expected result, which `KeptPromiseJudge` checks, or null for a setup step.
+    ///   - summarize: Converts the response to the value that is recorded.
+    /// - Returns: The response body, or nil if the scenario must stop.
     @discardableResult
     mutating func tell(
         _ function: String, _ request: ClientRequest, _ promise: JSONValue = .null,
@@ -24,7 +24,7 @@ extension Worker {
         return body
     }
 
-    /// A read of what nobody may have taken away. Beside what the body says it has `etag`, the version.
+    /// Reads data that only this scenario changes. The row's version is added to the body as `etag`.
     @discardableResult
     mutating func look(
         _ function: String, _ target: String, _ promise: JSONValue, shown: (JSONValue) -> JSONValue
@@ -43,14 +43,14 @@ extension Worker {
 }
 
 extension Answer {
-    /// What a policy refuses is an answer like any other: `{"refused": "403 …"}`.
+    /// Converts a policy refusal to a successful result, `{"refused": "403 …"}`, so that a checker can compare it.
     var withRefusals: Answer {
         guard case .failed(let reason) = self, reason.hasPrefix("403 ") || reason.hasPrefix("500 ") else { return self }
         return .ok(["refused": .string(reason)], version: nil, index: nil)
     }
 }
 
-/// Times as nodes write them, in whole seconds since 1970.
+/// Converts between the nodes' timestamps and Unix time in whole seconds.
 enum UnixSeconds {
     static var now: Int64 { Int64(Date().timeIntervalSince1970) }
 
@@ -58,10 +58,10 @@ enum UnixSeconds {
         Date(timeIntervalSince1970: TimeInterval(seconds)).formatted(.iso8601)
     }
 
-    /// Null where there is no time.
+    /// Parses a timestamp, or returns null if there is none.
     static func value(_ time: JSONValue?) -> JSONValue {
         guard let text = time?.stringValue else { return .null }
-        // Whole seconds end after 19 characters; nodes write every time in UTC.
+        // The first 19 characters run up to the whole seconds, and nodes always write UTC.
         do {
             return .integer(Int64(try Date("\(text.prefix(19))Z", strategy: .iso8601).timeIntervalSince1970))
         } catch {

@@ -2,18 +2,18 @@ import Client
 import HistoryCheckers
 import JSON
 
-/// Subscribers that are told of every memory stored, in the order of the log, whoever leads.
+/// Checks that webhook subscribers are notified of every stored memory in log order, across leader changes.
 ///
-/// Mneme tells them by webhooks, at least once each. Two receivers subscribe before the first write. A repeat under the
-/// same delivery number does not count as a second event.
+/// Mneme delivers each event at least once. Two receivers subscribe before the first write. A redelivery with the same
+/// delivery number does not count as a second event.
 public struct WatchWorkload: Workload {
     public let name = "watch"
-    public let summary = "two subscribers are told of every stored memory: no gap, one order"
+    public let summary = "two webhook subscribers must receive every stored memory, without gaps and in the same order"
     private static let receivers = 2
-    /// How long the last deliveries are waited for.
+    /// How long to wait for the last deliveries.
     private static let patience = Duration.seconds(30)
-    /// What one receiver was told so long before the end the other must have been told too. What takes effect at the
-    /// very end is held against nobody. Less than the patience, so that no write of the run itself gets by.
+    /// An event that one receiver got at least this long before the end must have reached the other too. Later events
+    /// are exempt. This is less than `deliveryTimeout`, so that every write from the fault phase is covered.
     private static let headStartNanoseconds: Int64 = 25_000_000_000
 
     public init() {}
@@ -43,7 +43,7 @@ public struct WatchWorkload: Workload {
         if worker.dice.chance(1, of: 5) { await Self.list(&worker) }
     }
 
-    /// Rows with the index of their last change, which for these is that of their store.
+    /// Lists a few rows. They are never updated, so the index of their last change is that of their store.
     private static func list(_ worker: inout Worker) async {
         await worker.perform("list", shown: { $0["count"] ?? .null }) {
             await MnemeDatabase.read(
@@ -55,52 +55,52 @@ public struct WatchWorkload: Workload {
         await Self.list(&worker)
         guard worker.number == 0 else { return }
         await Self.waitForDeliveries(worker.bed)
-        // Its place in the history says until when the receivers were given time.
+        // The time of this read marks in the history how long the receivers were given.
         await Self.list(&worker)
     }
 
-    /// The last ones may still be on their way: until both were told of every acknowledged write, and of the same
-    /// others.
+    /// Waits until both receivers have the same events, including one for every acknowledged write.
     private static func waitForDeliveries(_ bed: TestBed) async {
         let deadline = ContinuousClock.now + patience
         while ContinuousClock.now < deadline {
             let events = bed.recorder.events
             let wanted = Set(events.filter { $0.kind == .ok && $0.function == "write" }.map(\.value))
-            let told = (1...receivers).map { number in
+            let delivered = (1...receivers).map { number in
                 Set(events.filter { $0.process == -1 - number && $0.kind == .ok }.compactMap { $0.value["memory"] })
             }
-            if told.allSatisfy({ $0 == told[0] && wanted.isSubset(of: $0) }) { return }
+            if delivered.allSatisfy({ $0 == delivered[0] && wanted.isSubset(of: $0) }) { return }
             guard await pause(.milliseconds(200)) else { return }
         }
     }
 
     public func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement] {
-        let (known, strangers) = Self.indexed(calls)
+        let (known, unmatched) = Self.indexed(calls)
         var judgement = WatchJudge.judge(known, allowsRepeats: true)
-        judgement.fact("events_of_unanswered_writes", strangers.count)
-        // Each of them has to come from a write of which nobody knows the end. One that was called failed is not told of.
+        judgement.fact("events_of_unanswered_writes", unmatched.count)
+        // Each unmatched event must come from a write with an unknown outcome. A write that failed must not be
+        // delivered.
         let unknown = calls.count { $0.function == "write" && $0.outcome == .unknown }
-        if strangers.count > unknown {
-            judgement.violated("\(strangers.count) memories were told of, but only \(unknown) writes have no known end")
+        if unmatched.count > unknown {
+            judgement.violated("\(unmatched.count) memories were told of, but only \(unknown) writes have no known end")
         }
         return [judgement, Self.judgeCompleteness(calls)]
     }
 
-    /// Whether each receiver was told of every acknowledged write, and of what the other was told of: a write that took
-    /// effect is for both, whatever became of its answer.
+    /// Checks that each receiver got every acknowledged write and everything that the other receiver got. A write that
+    /// took effect must reach both, even if its response was lost.
     private static func judgeCompleteness(_ calls: [Call]) -> Judgement {
         var judgement = Judgement("watch-complete")
         let wanted = Set(calls.filter { $0.function == "write" && $0.outcome == .ok }.map(\.output))
         let end = calls.last { $0.function == "list" }?.invokedNanoseconds ?? 0
         let events = calls.filter { $0.function == "event" }
         for number in 1...receivers {
-            let told = Set(events.filter { $0.process == -1 - number }.compactMap { $0.output["memory"] })
-            let missing = wanted.subtracting(told).count
+            let delivered = Set(events.filter { $0.process == -1 - number }.compactMap { $0.output["memory"] })
+            let missing = wanted.subtracting(delivered).count
             if missing > 0 {
                 judgement.violated("receiver w\(number) was never told of \(missing) acknowledged writes")
             }
             for event in events where event.invokedNanoseconds < end - headStartNanoseconds {
-                guard let memory = event.output["memory"], !wanted.contains(memory), !told.contains(memory) else {
+                guard let memory = event.output["memory"], !wanted.contains(memory), !delivered.contains(memory) else {
                     continue
                 }
                 judgement.violated(
@@ -112,11 +112,12 @@ public struct WatchWorkload: Workload {
         return judgement
     }
 
-    /// A delivery names a memory; its index is that of the write that was answered with this memory.
-    private static func indexed(_ calls: [Call]) -> ([Call], strangers: Set<JSONValue>) {
+    /// Gives each delivery the log index of the write that returned the same memory id, and collects the ids that match
+    /// no write.
+    private static func indexed(_ calls: [Call]) -> ([Call], unmatched: Set<JSONValue>) {
         var indexes: [JSONValue: UInt64] = [:]
         for call in calls where call.function == "write" && call.outcome == .ok { indexes[call.output] = call.index }
-        var strangers: Set<JSONValue> = []
+        var unmatched: Set<JSONValue> = []
         let known = calls.compactMap { call -> Call? in
             var call = call
             switch call.function {
@@ -124,7 +125,7 @@ public struct WatchWorkload: Workload {
             case "event":
                 let memory = call.output["memory"] ?? .null
                 guard let index = indexes[memory] else {
-                    strangers.insert(memory)
+                    unmatched.insert(memory)
                     return nil
                 }
                 call.output = [
@@ -136,6 +137,6 @@ public struct WatchWorkload: Workload {
             }
             return call
         }
-        return (known, strangers)
+        return (known, unmatched)
     }
 }

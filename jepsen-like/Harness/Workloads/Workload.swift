@@ -1,24 +1,25 @@
 import HistoryCheckers
 
-/// What clients do during a run, and who judges it.
+/// Defines the operations that clients perform during a run, and the checkers for the resulting history.
 ///
 /// A workload keeps all its state in the database and on the test bed.
 public protocol Workload: Sendable {
     var name: String { get }
-    /// One sentence for people.
+    /// A one-line description for `mneme-jepsen list`.
     var summary: String { get }
-    /// Flags that every node needs for it.
+    /// The flags that every node needs for this workload.
     var serveArguments: [String] { get }
     /// Whether other stores federate with the cluster.
     var isInMesh: Bool { get }
-    /// Why it cannot run on this database; nil when it can.
+    /// Returns the reason why the workload cannot run on this database, or nil if it can.
     func problem(with database: any Database) -> String?
-    /// Before the first fault, on a healthy cluster.
+    /// Sets up the workload on the healthy cluster, before the first fault.
     func prepare(_ bed: TestBed) async throws(HarnessError)
-    /// One operation of a client, or a few that belong together.
+    /// Performs one operation, or a few related ones, as the given client.
     func step(_ worker: inout Worker) async
-    /// After the last fault, with every node up: what is to be read through the node beside this client.
+    /// Performs the final reads through this client's node, after the last fault and with all nodes running.
     func finish(_ worker: inout Worker) async
+    /// Runs the workload's checkers on the operations of the history.
     func judge(_ calls: [Call], limits: LinearizabilityLimits) -> [Judgement]
 }
 
@@ -29,12 +30,13 @@ extension Workload {
     public func prepare(_ bed: TestBed) async throws(HarnessError) {}
     public func finish(_ worker: inout Worker) async {}
 
-    /// For workloads about things that only Mneme has.
+    /// Returns the reason for rejecting a database other than Mneme, for workloads that use Mneme's own features.
     func needsMneme(_ database: any Database) -> String? {
-        database is MnemeDatabase ? nil : "\(name) is about memories, which \(database.name) does not have"
+        database is MnemeDatabase ? nil : "\(name) tests memories, which \(database.name) does not have"
     }
 }
 
+/// The registry of all workloads.
 public enum Workloads {
     public static let all: [any Workload] = [
         RegisterWorkload(), RegisterWorkload.leases, ListAppendWorkload(), SetWorkload(), CounterWorkload(),
@@ -43,9 +45,11 @@ public enum Workloads {
         MeshWorkload(), TitleWorkload.plain, TitleWorkload.delayed, RulesWorkload(), KeysWorkload(), RightsWorkload(),
         SignaturesWorkload(),
     ]
+    /// Looks up a workload by name, and throws an error that lists the valid names if there is none.
     public static func named(_ name: String) throws(HarnessError) -> any Workload {
         guard let found = all.first(where: { $0.name == name }) else {
-            throw HarnessError("there is no workload '\(name)'; there are \(all.map(\.name).joined(separator: ", "))")
+            throw HarnessError(
+                "unknown workload '\(name)'; valid workloads: \(all.map(\.name).joined(separator: ", "))")
         }
         return found
     }

@@ -1,24 +1,22 @@
 import HistoryCheckers
-/// A fault from its beginning to its end.
-///
-/// A fault that the injector never undid has no end.
 import JSON
 
+/// One fault in a history, from its injection until it was healed.
 struct FaultSpan: Sendable {
-    /// `partition`, `kill`, `pause` …
+    /// The name of the fault, such as `partition`, `kill` or `pause`.
     let kind: String
-    /// The nodes it was aimed at; empty when the injector names none.
+    /// The targeted nodes, or empty if the nemesis recorded none.
     let nodes: [String]
-    /// How exactly, such as the shape of a partition; empty when there is nothing to say.
+    /// Further details, such as the shape of a partition. May be empty.
     let detail: String
     let beganNanoseconds: Int64
-    /// nil while it lasts: until the end of the run, when nobody undid it. The same as the beginning for something that
-    /// has no duration, such as a damaged file.
+    /// Nil if the fault was never healed and lasted until the end of the run. Equal to the start for an instantaneous
+    /// fault, such as a damaged file.
     private(set) var endedNanoseconds: Int64?
-    /// What showed that it took effect, and that it ended.
+    /// The evidence that the fault took effect and ended.
     private(set) var evidence: [String]
 
-    /// Ascending by beginning.
+    /// Extracts the faults from a history, ordered by start time.
     static func spans(of events: [Event]) -> [FaultSpan] {
         var spans: [FaultSpan] = []
         for event in events where event.process == Event.nemesis {
@@ -38,8 +36,8 @@ struct FaultSpan: Sendable {
 }
 
 extension [FaultSpan] {
-    /// Where the fault is that this event ends: one aimed at the same nodes, else the oldest of its kind that still
-    /// lasts.
+    /// Returns the index of the active fault that this event ends: one with the same targets, or else the oldest of its
+    /// kind.
     fileprivate func lastingSpan(endedBy fault: FaultEvent) -> Int? {
         let lasting = indices.filter { self[$0].kind == fault.kind && self[$0].endedNanoseconds == nil }
         let nodes = Set(fault.nodes)
@@ -48,7 +46,7 @@ extension [FaultSpan] {
     }
 }
 
-/// One event of the fault injector that begins or ends a fault.
+/// A nemesis event that starts or ends a fault.
 private struct FaultEvent {
     enum Phase: String {
         case start, stop, done
@@ -59,7 +57,8 @@ private struct FaultEvent {
     let detail: String
     let evidence: [String]
 
-    /// nil for what the injector only saw, or did to the run as a whole.
+    /// Returns nil for nemesis events that are not faults, such as status observations and the marker of the final
+    /// reads.
     init?(_ event: Event) {
         guard let kind = event.value["kind"]?.stringValue else { return nil }
         self.kind = kind
@@ -69,7 +68,7 @@ private struct FaultEvent {
         evidence = event.value["evidence"].map(FaultEvent.texts) ?? []
     }
 
-    /// The two sides of a partition may come as lists in a list.
+    /// Flattens the node names, because the two sides of a partition may be recorded as nested lists.
     private static func names(_ value: JSONValue) -> [String] {
         switch value {
         case .string(let name): [name]

@@ -1,21 +1,22 @@
 import HistoryCheckers
-/// What one node took itself for, and for how long.
-///
-/// A node is no longer shown as the current leader once a later term has its own.
 import JSON
 
+/// A period in which a node reported one Raft role and term.
+///
+/// A node is no longer shown as the current leader once a later term has a leader.
 struct RoleSpan: Sendable {
-    /// A leader of an earlier term: cut off and not yet aware of it, or not heard from since.
+    /// The role shown for a leader of an earlier term, which is either cut off and unaware of it or has not been heard
+    /// from since.
     static let formerLeader = "former leader"
 
     let node: String
-    /// `leader`, `follower`, `candidate` … as the node says.
+    /// The role that the node reported, such as `leader`, `follower` or `candidate`.
     let role: String
     let term: Int?
     let beganNanoseconds: Int64
     var endedNanoseconds: Int64
 
-    /// Ascending by node, then by time.
+    /// Extracts the spans from a history, ordered by node and then by time.
     static func spans(of events: [Event], endingAt endNanoseconds: Int64) -> [RoleSpan] {
         var observer = RoleObserver()
         for event in events where event.process == Event.nemesis { observer.observe(event) }
@@ -34,7 +35,7 @@ private struct RoleObserver {
         switch event.function {
         case "leader":
             note(node, role: "leader", term: term, at: event.nanoseconds)
-            // Who told it, when that was somebody else, follows that leader.
+            // If another node reported this leader, that node is its follower.
             if let observer = event.node, observer != node {
                 note(observer, role: "follower", term: term, at: event.nanoseconds)
             }

@@ -1,19 +1,19 @@
 import HistoryCheckers
-/// What a report says of a run, worked out once.
-///
-/// It holds the calls, the time that they span, and the call of each event.
 import JSON
 
+/// The data that a report derives from a history, computed once: operations, time range, faults, roles and per-second
+/// series.
 struct RunAnalysis: Sendable {
     let calls: [Call]
-    /// By place of an event in the history: the number of its call; nil for those of the fault injector.
+    /// Maps the position of each event in the history to the index of its call, or to nil for a nemesis event.
     private let callOfEvent: [Int?]
     private let nanosecondsOfEvent: [Int64]
-    /// Why there are no calls although there are events.
+    /// The error that prevented the events from being paired into calls, if any.
     let problem: String?
-    /// On the clock of the run, which need not begin at zero; the texts of the judges use the same clock.
+    /// The time of the first event on the run's clock, which need not start at zero. The checkers' messages use the
+    /// same clock.
     let beganNanoseconds: Int64
-    /// Later than the beginning.
+    /// The time of the last event, which is always later than `beganNanoseconds`.
     let endedNanoseconds: Int64
     let faults: [FaultSpan]
     let roles: [RoleSpan]
@@ -38,7 +38,7 @@ struct RunAnalysis: Sendable {
         seconds = SecondSeries(calls, beganNanoseconds: beganNanoseconds, endedNanoseconds: endedNanoseconds)
     }
 
-    /// The same numbers as `Call.pair` gives, which numbers calls by invocation.
+    /// Assigns each event the same call index as `Call.pair`, which numbers calls in order of invocation.
     private static func numbers(_ events: [Event]) -> [Int?] {
         var open: [Int: Int] = [:]
         var count = 0
@@ -51,21 +51,21 @@ struct RunAnalysis: Sendable {
         }
     }
 
-    /// The calls that a finding names, ascending, each once.
+    /// Returns the indices of the calls that a finding refers to, sorted and without duplicates.
     func calls(of finding: Judgement.Finding) -> [Int] {
         let numbers = finding.events.compactMap { callOfEvent.indices.contains($0) ? callOfEvent[$0] : nil }
         return Set(numbers).sorted()
     }
 
-    /// When the first event was that a finding names.
+    /// Returns the time of the first event that a finding refers to.
     func moment(of finding: Judgement.Finding) -> Int64? {
         finding.events.filter(nanosecondsOfEvent.indices.contains).map { nanosecondsOfEvent[$0] }.min()
     }
 
-    /// How many calls ended so.
+    /// Returns the number of calls with this outcome.
     func count(_ outcome: Call.Outcome) -> Int { calls.count { $0.outcome == outcome } }
 
-    /// In the order in which they first struck.
+    /// The kinds of faults, in order of their first occurrence.
     var faultKinds: [String] {
         var kinds: [String] = []
         for fault in faults where !kinds.contains(fault.kind) { kinds.append(fault.kind) }
@@ -74,7 +74,7 @@ struct RunAnalysis: Sendable {
 }
 
 extension Call {
-    /// What was answered, also when that is null: there was nothing. nil when the call did not succeed, and when a
-    /// change was only acknowledged.
+    /// The value returned, where JSON null means that nothing was found. Nil if the call did not succeed, or if it was
+    /// a write that was only acknowledged.
     var answer: JSONValue? { outcome != .ok || (output.isNull && !input.isNull) ? nil : output }
 }

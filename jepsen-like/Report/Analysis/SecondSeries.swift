@@ -1,35 +1,36 @@
 import HistoryCheckers
 
-/// The run second by second: how many operations of each kind began, how they ended, and how long they took.
+/// Per-second statistics of a run: the number of operations by kind and outcome, and their latencies.
 ///
-/// An operation belongs to the second in which it began, so that all charts agree on where it is. Durations count only
-/// for operations that succeeded.
+/// An operation belongs to the second in which it began, so that all charts place it alike. Latencies include only
+/// successful operations.
 struct SecondSeries: Sendable {
-    /// On the clock of the run.
+    /// The first second, on the run's clock.
     let firstSecond: Int
-    /// Names of the operations, the most frequent first.
+    /// The names of the operations, most frequent first.
     let functions: [String]
-    /// By function, then by outcome in the order of `Call.Outcome.allInOrder`, then by second.
+    /// Operation counts, indexed by function, then by outcome in the order of `Call.Outcome.allInOrder`, then by
+    /// second.
     private(set) var counts: [[[Int]]]
-    /// Of the operations that succeeded; nil in a second without any.
+    /// The median latency of each second, or nil for a second without successful operations.
     private(set) var p50Nanoseconds: [Int64?]
     private(set) var p99Nanoseconds: [Int64?]
 
     /// - Parameters:
-    ///   - beganNanoseconds: not after the first call.
-    ///   - endedNanoseconds: not before the last call began.
+    ///   - beganNanoseconds: Must not be later than the start of the first call.
+    ///   - endedNanoseconds: Must not be earlier than the start of the last call.
     init(_ calls: [Call], beganNanoseconds: Int64, endedNanoseconds: Int64) {
         firstSecond = SecondSeries.second(beganNanoseconds)
         let length = SecondSeries.second(endedNanoseconds) - firstSecond + 1
         var frequency: [String: Int] = [:]
         for call in calls { frequency[call.function, default: 0] += 1 }
         functions = frequency.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map(\.key)
-        let place = Dictionary(uniqueKeysWithValues: zip(functions, functions.indices))
+        let functionIndex = Dictionary(uniqueKeysWithValues: zip(functions, functions.indices))
 
         counts = functions.map { _ in Call.Outcome.allInOrder.map { _ in [Int](repeating: 0, count: length) } }
         var durations = [[Int64]](repeating: [], count: length)
         for call in calls {
-            guard let function = place[call.function] else { continue }
+            guard let function = functionIndex[call.function] else { continue }
             let second = SecondSeries.second(call.invokedNanoseconds) - firstSecond
             counts[function][call.outcome.place][second] += 1
             if call.outcome == .ok, let ended = call.endedNanoseconds {
@@ -42,13 +43,13 @@ struct SecondSeries: Sendable {
     }
 
     private static func second(_ nanoseconds: Int64) -> Int {
-        // Rounded down, also below zero.
+        // Round down, for negative times too.
         Int((Double(nanoseconds) / 1e9).rounded(.down))
     }
 }
 
 extension Call.Outcome {
-    /// The order in which counts and the page number them.
+    /// The order in which the counts and the page's script index the outcomes.
     static let allInOrder: [Call.Outcome] = [.ok, .fail, .unknown]
 
     var place: Int {

@@ -1,12 +1,10 @@
 import HistoryCheckers
 
-/// The calls that one needs to see beside those that a violation names.
-///
-/// The named calls are always included.
+/// Selects the calls that give context to a violation. The calls that the violation refers to are always included.
 enum Surroundings {
-    /// Calls on the same thing shortly before and after each named one, and those before it whose end nobody knows:
-    /// these may take effect at any later time, so they are the usual suspects.
-    /// - Returns: numbers of calls, ascending.
+    /// Selects the calls on the same key shortly before and after each named call, plus earlier calls with an unknown
+    /// outcome. Those can take effect at any later time, so they often explain an anomaly.
+    /// - Returns: The indices of the calls, sorted.
     static func calls(
         around named: [Int], in calls: [Call], before: Int = 4, after: Int = 3, pendingMax: Int = 6
     ) -> [Int] {
@@ -15,8 +13,8 @@ enum Surroundings {
         let related = calls.indices.filter { keys.contains(calls[$0].key) }
         var chosen = Set(named)
         for call in named {
-            let place = related.partitioningIndex { $0 >= call }
-            chosen.formUnion(related[max(0, place - before)..<min(related.count, place + after + 1)])
+            let position = related.partitioningIndex { $0 >= call }
+            chosen.formUnion(related[max(0, position - before)..<min(related.count, position + after + 1)])
         }
         chosen.formUnion(related.filter { $0 < last && calls[$0].outcome == .unknown }.suffix(pendingMax))
         return chosen.sorted()
@@ -24,7 +22,8 @@ enum Surroundings {
 }
 
 extension [Int] {
-    /// The first place from which on `belongs` holds, in a list where it fails before and holds after.
+    /// Finds by binary search the first index at which `belongs` is true. It must be false before that index and true
+    /// from there on.
     func partitioningIndex(where belongs: (Int) -> Bool) -> Int {
         var low = 0
         var high = count

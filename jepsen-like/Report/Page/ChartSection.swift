@@ -44,7 +44,7 @@ struct ChartSection {
         return chart("role-chart", "Who led the cluster", hint)
     }
 
-    /// Colour and shape of each outcome, and the colour of each kind of fault.
+    /// The legend: the colour and shape of each outcome, and the colour of each kind of fault.
     private var legend: Markup {
         let outcomes: Markup = """
             <li><svg class="ok" viewBox="0 0 10 10" aria-hidden="true"><circle cx="5" cy="5" r="2.6"/></svg> ok</li>
@@ -53,8 +53,8 @@ struct ChartSection {
             <li><svg class="unknown" viewBox="0 0 10 10" aria-hidden="true"><path d="M1 1 9 9M9 1 1 9"/></svg>
             \(Glossary.button(.unknownOutcome)): it may have happened</li>
             """
-        let kinds = run.faultKinds.enumerated().map { place, kind -> Markup in
-            "<li>\(FaultSection.swatch(place)) \(kind)</li>"
+        let kinds = run.faultKinds.enumerated().map { index, kind -> Markup in
+            "<li>\(FaultSection.swatch(index)) \(kind)</li>"
         }
         return "<ul class=\"legend\">\(outcomes)\(kinds)</ul>"
     }

@@ -1,21 +1,21 @@
 import HistoryCheckers
-/// For each violation the calls that contradict each other, among their neighbours.
-///
-/// A neighbour must never look like one of the calls that the judge named.
 import JSON
 
+/// The section that shows, for each violation, the conflicting calls together with the calls around them.
+///
+/// A surrounding call must never look like one of the calls that the checker reported.
 struct CounterExampleSection {
     let findings: FindingList
     let run: RunAnalysis
     private static let valueLengthMax = 400
 
     var markup: Markup {
-        let shown = findings.judges.flatMap { judge in
-            judge.violations.compactMap { entry in entry.anchor.map { (judge.judgement.name, entry, $0) } }
+        let shown = findings.judges.flatMap { checker in
+            checker.violations.compactMap { entry in entry.anchor.map { (checker.judgement.name, entry, $0) } }
         }
         guard !shown.isEmpty else { return "" }
-        let examples = shown.enumerated().map { place, example in
-            markup(judge: example.0, example.1, anchor: example.2, isOpen: place == 0)
+        let examples = shown.enumerated().map { index, example in
+            markup(judge: example.0, example.1, anchor: example.2, isOpen: index == 0)
         }
         return """
             <section id="examples">

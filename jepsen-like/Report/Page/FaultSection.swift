@@ -1,11 +1,9 @@
 import JSON
 
-/// What was broken on purpose, what shows that it was, and what could not be tried.
-///
-/// Faults that were skipped or have no evidence are listed too.
+/// The section that lists the injected faults with their evidence, including faults that were skipped or have none.
 struct FaultSection {
     let run: RunAnalysis
-    /// Objects with `nemesis` and `reason`.
+    /// The skipped faults, as objects with the fields `nemesis` and `reason`.
     let skipped: [JSONValue]
     private static let openCountMax = 12
 
@@ -21,9 +19,9 @@ struct FaultSection {
 
     private var table: Markup {
         let kinds = run.faultKinds
-        let explanations = kinds.enumerated().map { place, kind -> Markup in
+        let explanations = kinds.enumerated().map { index, kind -> Markup in
             let words = FaultWords.of(kind)?.explanation ?? ""
-            return "<div><dt>\(FaultSection.swatch(place)) \(kind)</dt><dd>\(words)</dd></div>"
+            return "<div><dt>\(FaultSection.swatch(index)) \(kind)</dt><dd>\(words)</dd></div>"
         }
         let isOpen = run.faults.count <= FaultSection.openCountMax
         return """
@@ -72,8 +70,8 @@ struct FaultSection {
             """
     }
 
-    /// The colour of a kind, as in the charts.
-    static func swatch(_ place: Int) -> Markup {
-        "<span class=\"swatch\" style=\"background: var(--fault-\(place % Style.faultColourCount))\"></span>"
+    /// Returns the colour swatch that the charts use for the fault kind with this index.
+    static func swatch(_ index: Int) -> Markup {
+        "<span class=\"swatch\" style=\"background: var(--fault-\(index % Style.faultColourCount))\"></span>"
     }
 }

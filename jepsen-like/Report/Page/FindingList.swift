@@ -1,21 +1,22 @@
 import HistoryCheckers
 
-/// Every finding of every judge, with the calls that belong to it and its address on the page.
+/// The findings of all checkers, each with its related calls and its anchor on the page.
 ///
-/// The judges are ordered and the violations numbered here.
+/// This type orders the checkers, worst result first, and numbers the violations.
 struct FindingList: Sendable {
     struct Entry: Sendable {
         let finding: Judgement.Finding
-        /// Numbers of the calls it names, the first few dozen: they say where to look.
+        /// The indices of the calls that the finding refers to, limited to the first few dozen, which is enough to
+        /// locate it.
         let named: [Int]
-        /// These and what one needs to see beside them; empty for a doubt.
+        /// The named calls plus their context. Empty for an inconclusive finding.
         let surrounding: [Int]
-        /// Of its counter-example; nil for a doubt, and where no call is named.
+        /// The anchor of the counter-example. Nil for an inconclusive finding and for one that refers to no call.
         let anchor: String?
-        /// Shows the events in the timeline; nil where none is named.
+        /// The link that shows the finding's events in the timeline, or nil if it refers to none.
         fileprivate(set) var timelineLink: String?
 
-        /// What is wrong, in a sentence.
+        /// The first line of the finding, which states what is wrong.
         var sentence: String { finding.text.split(separator: "\n", maxSplits: 1).first.map(String.init) ?? "" }
         var evidence: String {
             let parts = finding.text.split(separator: "\n", maxSplits: 1)
@@ -47,9 +48,9 @@ struct FindingList: Sendable {
         }
         let needed = judges.flatMap { $0.violations + $0.doubts }.flatMap { $0.named + $0.surrounding }
         embedded = EmbeddedCalls(count: run.calls.count, needed: Set(needed))
-        for judge in judges.indices {
-            for entry in judges[judge].violations.indices { link(&judges[judge].violations[entry], run) }
-            for entry in judges[judge].doubts.indices { link(&judges[judge].doubts[entry], run) }
+        for checker in judges.indices {
+            for entry in judges[checker].violations.indices { link(&judges[checker].violations[entry], run) }
+            for entry in judges[checker].doubts.indices { link(&judges[checker].doubts[entry], run) }
         }
     }
 
@@ -69,7 +70,7 @@ struct FindingList: Sendable {
         }
     }
 
-    /// The numbers that these calls have on the page, as the script takes them.
+    /// Returns the page indices of these calls as the comma-separated list that the script expects.
     func places(_ calls: [Int]) -> String {
         calls.map { String(embedded.place(of: $0)) }.joined(separator: ",")
     }

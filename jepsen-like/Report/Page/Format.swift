@@ -1,21 +1,21 @@
 import JSON
 
-/// Numbers and values as people read them.
+/// Formats numbers and values for display.
 ///
-/// Do not use these forms for anything that a program reads back.
+/// Do not use these formats for anything that a program parses.
 enum Format {
-    /// 12345 as `12,345`.
+    /// Formats 12345 as `12,345`.
     static func count(_ number: Int) -> String {
         let digits = String(number.magnitude)
         var text = number < 0 ? "-" : ""
-        for (place, digit) in digits.enumerated() {
-            if place > 0, (digits.count - place) % 3 == 0 { text.append(",") }
+        for (index, digit) in digits.enumerated() {
+            if index > 0, (digits.count - index) % 3 == 0 { text.append(",") }
             text.append(digit)
         }
         return text
     }
 
-    /// `1 call`, `2 calls`.
+    /// Formats a count with its noun, such as `1 call` or `2 calls`.
     static func count(_ number: Int, _ singular: String, _ plural: String? = nil) -> String {
         "\(count(number)) \(number == 1 ? singular : plural ?? singular + "s")"
     }
@@ -32,7 +32,7 @@ enum Format {
         return sign + count(scaled / scale) + "." + String(repeating: "0", count: places - fraction.count) + fraction
     }
 
-    /// A part of a whole in percent. Never `0 %` for some, nor `100 %` for not quite all: both would hide what matters.
+    /// Formats a fraction as a percentage. It never rounds to `0 %` or `100 %`, which would hide rare outcomes.
     static func share(_ part: Int, of whole: Int) -> String {
         guard whole > 0 else { return "–" }
         if part == 0 { return "0 %" }
@@ -53,15 +53,15 @@ enum Format {
         }
     }
 
-    /// A moment on the clock of the run.
+    /// Formats a time on the run's clock.
     static func moment(nanoseconds: Int64) -> String { decimal(Double(nanoseconds) / 1e9, places: 3) + " s" }
 
-    /// Text for people: strings without quotes, lists with commas, objects as `name value`.
+    /// Formats a value as plain text: strings without quotes, arrays with commas, and objects as `name value`.
     static func value(_ value: JSONValue) -> String {
         switch value {
         case .null: "–"
         case .bool(let flag): flag ? "yes" : "no"
-        // Not grouped: it may be a port, a seed or a process id.
+        // No digit grouping, because the number may be a port, a seed or a process id.
         case .integer, .unsigned, .double: value.text
         case .string(let text): text
         case .array(let elements) where elements.isEmpty: "–"
@@ -72,12 +72,12 @@ enum Format {
         }
     }
 
-    /// Names of facts have underscores where people write spaces.
+    /// Replaces the underscores in a field name with spaces.
     static func words(_ name: String) -> String { String(name.map { $0 == "_" ? " " : $0 }) }
 
-    /// Keeps both ends of a long text, because what was added last stands at the end of a list.
+    /// Shortens a long text in the middle. The end is kept, because the latest elements of a list are there.
     static func shortened(_ text: String, charactersMax: Int) -> String {
-        // Counting bytes is quick, and no text has more characters than bytes.
+        // Fast path: counting bytes is cheap, and a string never has more characters than bytes.
         guard text.utf8.count > charactersMax else { return text }
         let length = text.count
         guard length > charactersMax else { return text }

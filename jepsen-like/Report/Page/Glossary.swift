@@ -1,8 +1,8 @@
-/// Words that not everybody knows, and what they mean.
+/// The technical terms that a report explains in pop-ups.
 ///
-/// The explanations open on demand and must assume no knowledge of consensus.
+/// The explanations must assume no knowledge of consensus.
 enum Glossary {
-    /// A word of the trade; its raw value is what the page shows.
+    /// A technical term. Its raw value is the text that the page shows.
     enum Term: String, CaseIterable {
         case linearizable, serializable, leader, term, evidence, process
         case unknownOutcome = "unknown"
@@ -53,14 +53,14 @@ enum Glossary {
         }
     }
 
-    /// A button that explains the word; works without a script.
+    /// Returns a button that opens the term's explanation. It works without JavaScript.
     static func button(_ term: Term, _ text: String? = nil) -> Markup {
         """
         <button type="button" class="term" popovertarget="\(term.identifier)">\(text ?? term.rawValue)</button>
         """
     }
 
-    /// What the buttons open; once a page.
+    /// The pop-ups that the buttons open. Include them once per page.
     static var explanations: Markup {
         let notes = Term.allCases.map { term -> Markup in
             """

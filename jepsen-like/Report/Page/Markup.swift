@@ -1,13 +1,13 @@
-/// HTML under construction.
+/// A fragment of HTML that escapes interpolated values.
 ///
-/// Literal text in the code is HTML. Whatever is interpolated is escaped, unless it is `Markup` itself. A `String` is
-/// never taken for HTML by default.
+/// Literal text in the code is treated as HTML. An interpolated value is escaped, unless it is `Markup` itself. A
+/// `String` is never treated as HTML implicitly.
 struct Markup: ExpressibleByStringInterpolation, Sendable {
     let html: String
 
     init(stringLiteral value: String) { html = value }
     init(stringInterpolation: StringInterpolation) { html = stringInterpolation.html }
-    /// - Parameter html: written by this module alone.
+    /// - Parameter html: HTML that is used without escaping, so it must come from this module only.
     init(trusted html: String) { self.html = html }
 
     struct StringInterpolation: StringInterpolationProtocol {
@@ -25,7 +25,7 @@ struct Markup: ExpressibleByStringInterpolation, Sendable {
         }
     }
 
-    /// Safe between tags and inside quoted attributes.
+    /// Escapes text for use between tags and inside quoted attributes.
     static func escaped(_ text: String) -> String {
         var result = ""
         result.reserveCapacity(text.utf8.count)

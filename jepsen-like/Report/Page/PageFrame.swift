@@ -1,12 +1,11 @@
-/// What every page has around its contents.
+/// The HTML skeleton that all pages share.
 ///
-/// This includes a policy that forbids network access and a place where script errors show. A page must not depend on
-/// another file.
+/// It includes a content security policy that forbids network access, and an element that shows script errors. A page
+/// must not depend on any other file.
 enum PageFrame {
-    /// - Parameters:
-    ///   - data: becomes a JSON element that the script reads; nil for none.
+    /// - Parameter data: JSON to embed for the script to read, or nil for none.
     static func html(title: String, style: String, body: Markup, data: [UInt8]? = nil, script: String) -> String {
-        // Nothing is loaded and nothing can be sent, even if a text of the history should get around the escaping.
+        // Block all loading and sending, in case text from the history ever gets past the escaping.
         let policy = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'"
         let element: Markup? = data.map { "<script type=\"application/json\" id=\"run-data\">\(embedded($0))</script>" }
         let page: Markup = """
@@ -39,8 +38,8 @@ enum PageFrame {
         return page.html
     }
 
-    /// JSON that cannot end the element it stands in: a `<` is only ever part of a string, where it has another
-    /// spelling.
+    /// Escapes JSON so that it cannot close its script element. A `<` can occur only in a string, where a Unicode
+    /// escape replaces it.
     static func embedded(_ json: [UInt8]) -> Markup {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(json.count + json.count / 64)

@@ -1,9 +1,10 @@
-// Kinds of faults and names of judges in plain words.
+// Plain-language descriptions of the faults and checkers for the report.
 //
-// An unknown fault or judge is still shown, by its name alone.
+// A fault or checker that is not listed here is still shown, by its name alone.
 
+/// The description of one kind of fault.
 struct FaultWords {
-    /// Continues "while …".
+    /// A clause that completes "while …" in the run's summary.
     let clause: String
     let explanation: String
 
@@ -61,7 +62,7 @@ struct FaultWords {
 
     static func of(_ kind: String) -> FaultWords? { known[kind] }
 
-    /// `the network was cut 3 times`.
+    /// Returns a clause with a count, such as `the network was cut 3 times`.
     static func clause(_ kind: String, count: Int) -> String {
         let times =
             switch count {
@@ -73,10 +74,11 @@ struct FaultWords {
     }
 }
 
+/// Describes the guarantee that each checker verifies.
 enum JudgeWords {
     static func promise(_ name: String) -> Markup? { service(name) ?? cluster(name) }
 
-    /// What clients may rely on.
+    /// Describes the guarantees to clients.
     private static func service(_ name: String) -> Markup? {
         let linearizable: Markup = Glossary.button(.linearizable)
         let serializable: Markup = Glossary.button(.serializable)
@@ -100,7 +102,7 @@ enum JudgeWords {
         }
     }
 
-    /// What nodes owe each other, and what the run owes its reader.
+    /// Describes the invariants between nodes and the checks of the run itself.
     private static func cluster(_ name: String) -> Markup? {
         switch name {
         case "convergence": "When all is well again, all nodes hold the same."

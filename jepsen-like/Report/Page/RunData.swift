@@ -1,10 +1,10 @@
 import HistoryCheckers
-/// The JSON that the page draws its charts from.
-///
-/// Times are microseconds on the clock of the run. Calls are stored by column, which takes a third of the size, and
-/// repeated texts are stored once. Values are texts, because a number could lose digits in a double.
 import JSON
 
+/// Builds the JSON from which the page draws its charts.
+///
+/// Times are microseconds on the run's clock. Calls are stored by column, which takes a third of the space, and
+/// repeated strings are stored once. Values are strings, because a number could lose digits as a double.
 struct RunData {
     let run: RunAnalysis
     let embedded: EmbeddedCalls
@@ -40,7 +40,7 @@ struct RunData {
         column("function", calls, to: &writer) { functions[$0.function] ?? 0 }
         column("outcome", calls, to: &writer) { $0.outcome.place }
         column("start", calls, to: &writer) { Int($0.invokedNanoseconds / 1_000) }
-        // Below zero: the history ended first.
+        // -1 means that the history ended before the call did.
         column("duration", calls, to: &writer) { call in
             call.endedNanoseconds.map { Int($0 / 1_000 - call.invokedNanoseconds / 1_000) } ?? -1
         }
@@ -108,16 +108,16 @@ struct RunData {
         ])
     }
 
-    /// Each text once.
+    /// A table that stores each distinct string once.
     private struct TextTable {
         private(set) var texts: [String] = []
         private var places: [String: Int] = [:]
 
-        /// -1 for no text.
+        /// Returns the index of the string, adding it if needed, or -1 for nil.
         mutating func place(of text: String?) -> Int {
             guard let text else { return -1 }
             let shortened = Format.shortened(text, charactersMax: RunData.textLengthMax)
-            if let place = places[shortened] { return place }
+            if let existing = places[shortened] { return existing }
             places[shortened] = texts.count
             texts.append(shortened)
             return texts.count - 1
@@ -125,23 +125,23 @@ struct RunData {
     }
 }
 
-/// Which calls go into the page, and under which number. The limit keeps the page of a long run small enough to open.
+/// The sample of calls that is embedded in the page. Sampling keeps the page of a long run small enough to open.
 struct EmbeddedCalls: Sendable {
-    /// Numbers of the run's calls, ascending; the place in this list is the number on the page.
+    /// The run's indices of the embedded calls, sorted. A call's position in this list is its index on the page.
     let numbers: [Int]
-    /// Every how manieth call is there, besides those that findings need; 1 for all.
+    /// Every `interval`-th call is embedded, in addition to those that findings need. 1 means all calls.
     let interval: Int
 
     /// - Parameters:
-    ///   - count: of the run's calls.
-    ///   - needed: calls that must be there.
+    ///   - count: The number of calls in the run.
+    ///   - needed: The calls that must be embedded.
     init(count: Int, needed: Set<Int>, countMax: Int = 200_000) {
         let interval = max(1, (count + countMax - 1) / countMax)
         self.interval = interval
         numbers = interval == 1 ? Array(0..<count) : (0..<count).filter { $0 % interval == 0 || needed.contains($0) }
     }
 
-    /// The number on the page of a call that is there.
+    /// Returns the page index of an embedded call.
     func place(of call: Int) -> Int {
         interval == 1 ? call : numbers.partitioningIndex { $0 >= call }
     }

@@ -1,13 +1,13 @@
 import JSON
 
-/// How to do the run again, and what it was made of.
+/// The section that shows the run's configuration and the command that repeats it.
 ///
-/// Every field of the header is shown, even an unknown one.
+/// Every header field is shown, including unknown ones.
 struct RunSection {
     let header: JSONObject
     let command: String
     let extras: [RunReport.Extra]
-    /// Shown elsewhere, or in a table of their own.
+    /// The header fields that are shown elsewhere or in their own table.
     private static let separate: Set<String> = ["capabilities", "command", "skipped"]
 
     var markup: Markup {
@@ -35,8 +35,8 @@ struct RunSection {
         guard let capabilities = header["capabilities"]?.objectValue, !capabilities.isEmpty else { return "" }
         let missing = capabilities.members.filter { $0.value != .bool(true) }
         let rows = capabilities.members.map { capability -> Markup in
-            let answer = capability.value == .bool(true) ? "✓ yes" : "no: \(Format.value(capability.value))"
-            return "<tr><th scope=\"row\">\(Format.words(capability.key))</th><td>\(answer)</td></tr>"
+            let text = capability.value == .bool(true) ? "✓ yes" : "no: \(Format.value(capability.value))"
+            return "<tr><th scope=\"row\">\(Format.words(capability.key))</th><td>\(text)</td></tr>"
         }
         let count = capabilities.count - missing.count
         return """

@@ -1,15 +1,15 @@
 import HistoryCheckers
-/// The run in two sentences, for somebody who knows nothing about it.
-///
-/// A run that left a question open is never called good.
 import JSON
 
+/// Summarizes a run in two sentences, for a reader who knows nothing about it.
+///
+/// An inconclusive run is never described as passing.
 struct Story {
     let header: JSONObject
     let run: RunAnalysis
     let judgements: [Judgement]
 
-    /// What was done to the cluster.
+    /// The sentence that describes the workload and the faults.
     var events: String {
         guard !run.calls.isEmpty else { return "This history has no operations." }
         let database = header["database"]?.stringValue
@@ -34,7 +34,7 @@ struct Story {
         return "while " + (clauses.count == 1 ? last : clauses.dropLast().joined(separator: ", ") + " and " + last)
     }
 
-    /// Whether the promises held.
+    /// The sentence that states whether the guarantees held.
     var result: String {
         let broken = judgements.count { $0.result == .invalid }
         let open = judgements.count { $0.result == .unknown }

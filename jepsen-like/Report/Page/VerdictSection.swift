@@ -1,9 +1,9 @@
 import HistoryCheckers
-/// The table of verdicts: every judge, what it promises, what it looked at and what it found.
-///
-/// A colour always comes with the word that it stands for.
 import JSON
 
+/// The table of results: for each checker, the guarantee that it verifies, its statistics and its findings.
+///
+/// A colour is always accompanied by the word that it stands for.
 struct VerdictSection {
     let findings: FindingList
 
@@ -22,10 +22,10 @@ struct VerdictSection {
         """
     }
 
-    private func rows(_ judge: FindingList.Judge) -> Markup {
-        let judgement = judge.judgement
+    private func rows(_ checker: FindingList.Judge) -> Markup {
+        let judgement = checker.judgement
         let tables = judgement.facts.compactMap { fact in VerdictSection.table(fact.name, fact.value) }
-        let details: [Markup] = [violations(judge), doubts(judge), "\(tables)"]
+        let details: [Markup] = [violations(checker), doubts(checker), "\(tables)"]
         let hasDetails = details.contains { !$0.html.isEmpty }
         return """
             <tr class="judge"><td>\(Badge.markup(judgement.result))</td>
@@ -45,22 +45,22 @@ struct VerdictSection {
         return items.isEmpty ? "" : "<dl class=\"facts\">\(items)</dl>"
     }
 
-    private func violations(_ judge: FindingList.Judge) -> Markup {
-        let count = judge.judgement.violationCount
+    private func violations(_ checker: FindingList.Judge) -> Markup {
+        let count = checker.judgement.violationCount
         guard count > 0 else { return "" }
-        let shown = judge.violations.count
+        let shown = checker.violations.count
         let note = shown < count ? ", the first \(shown) are listed" : ""
         return """
             <h3>\(Format.count(count, "contradiction"))\(note)</h3>
-            <ul class="findings">\(judge.violations.map(item))</ul>
+            <ul class="findings">\(checker.violations.map(item))</ul>
             """
     }
 
-    private func doubts(_ judge: FindingList.Judge) -> Markup {
-        guard !judge.doubts.isEmpty else { return "" }
+    private func doubts(_ checker: FindingList.Judge) -> Markup {
+        guard !checker.doubts.isEmpty else { return "" }
         return """
             <h3>Not decided: \(Glossary.button(.unknownVerdict))</h3>
-            <ul class="findings">\(judge.doubts.map(item))</ul>
+            <ul class="findings">\(checker.doubts.map(item))</ul>
             """
     }
 
@@ -75,7 +75,7 @@ struct VerdictSection {
             """
     }
 
-    /// A fact that holds one object for each of several things is a table of its own.
+    /// Renders a statistic as a separate table if it is an object of objects. Returns nil otherwise.
     private static func table(_ name: String, _ value: JSONValue) -> Markup? {
         guard let rows = value.objectValue?.members, !rows.isEmpty,
             rows.allSatisfy({ $0.value.objectValue != nil })

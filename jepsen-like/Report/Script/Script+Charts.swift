@@ -1,6 +1,6 @@
-/// The charts over the whole run: faults, durations, rates and leaders.
+/// The script that draws the charts of the whole run: faults, latencies, rates and leaders.
 ///
-/// Input is handled elsewhere.
+/// Input events are handled in `Script.page`.
 extension Script {
     static let charts = #"""
         const seconds = run.seconds;

@@ -1,7 +1,7 @@
-/// The index page: a filter for its rows, and one figure of the runs that are left as a line, with a mark for each run
-/// that leads to its report.
+/// The script of the index page. It filters the rows, and plots a figure of the remaining runs as a line whose marks
+/// link to the reports.
 ///
-/// No row is hidden until somebody types. The line breaks at a run that lacks the figure.
+/// All rows are shown until the user types a filter. The line has a gap at a run that lacks the figure.
 extension Script {
     static let index = #"""
         "use strict";

@@ -1,6 +1,6 @@
-/// Calls as boxes in one row for each process.
+/// The script that draws calls as boxes, with one row per process.
 ///
-/// The timeline and the counter-examples share this drawing, and each chooses the calls to show.
+/// The timeline and the counter-examples share it, and each chooses which calls to show.
 extension Script {
     static let lanes = #"""
         const laneHeight = 22;

@@ -1,6 +1,7 @@
-/// What makes the page answer: pointer, keyboard, links, the copy button, and drawing again when it must.
+/// The script that makes the report interactive: pointer and keyboard input, links, the copy button and redrawing.
 ///
-/// It also starts the script and marks one moment in all charts. The tables must be readable without it.
+/// It also starts the drawing and keeps one time cursor in sync across all charts. The tables must be readable without
+/// it.
 extension Script {
     static let page = #"""
         const charts = new Map([

@@ -1,4 +1,4 @@
-/// What all drawings share: colours, the scale of time, axes and the shades of the faults.
+/// The drawing code that all charts share: colours, the time scale, axes and the shading of faults.
 extension Script {
     static let plot = #"""
         const theme = {};

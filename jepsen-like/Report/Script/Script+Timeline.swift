@@ -1,6 +1,6 @@
-/// The timeline: a window on the run that can be moved, widened and sent to a finding.
+/// The script of the timeline, a window on the run that can be panned, zoomed and moved to a finding.
 ///
-/// If there are more boxes than a browser can draw at once, the timeline says so.
+/// If the window has more calls than a browser can draw at once, the timeline says so.
 extension Script {
     static let timeline = #"""
         const callsShownMax = 10000;

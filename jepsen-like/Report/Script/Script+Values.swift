@@ -1,6 +1,6 @@
-/// The run's data in the page, and how its numbers are written.
+/// The script that loads the run's embedded data and formats its values.
 ///
-/// A text from the run must never be put into the page as HTML.
+/// Text from the run must never be inserted into the page as HTML.
 extension Script {
     static let values = #"""
         "use strict";

@@ -1,10 +1,10 @@
-/// The programs inside the pages, put together from their parts.
+/// The JavaScript that is embedded in the pages, assembled from its parts.
 ///
-/// They contain no data and are the same for every run.
+/// It contains no data and is the same for every run.
 enum Script {
     static let report = [values, plot, charts, lanes, timeline, page].joined(separator: "\n")
 
-    /// Runs before everything else, so that it also hears of a script that cannot be read.
+    /// The error handler. It runs before the other scripts, so that it also reports their syntax errors.
     static let errors = #"""
         "use strict";
         /** Shows what went wrong: a page with a hole must not look complete. */

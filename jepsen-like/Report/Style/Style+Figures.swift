@@ -1,4 +1,4 @@
-/// The report's own parts: verdicts, charts, timeline, counter-examples.
+/// The styles specific to a run's report: results, charts, timeline and counter-examples.
 ///
 /// A phone must show everything that a wide screen does.
 extension Style {

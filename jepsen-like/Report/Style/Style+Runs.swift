@@ -1,4 +1,4 @@
-/// The parts that only the page over several runs has.
+/// The styles specific to the index page, which lists several runs.
 extension Style {
     static let runs = """
         header { padding-top: 1.4rem; }

@@ -1,6 +1,6 @@
-/// Text, tables and controls, from a phone to a wide screen.
+/// The responsive styles for text, tables and controls, which both kinds of page share.
 ///
-/// Both kinds of page share these styles. No fixed width may exceed a phone's screen.
+/// No fixed width may exceed a phone's screen.
 extension Style {
     static let text = """
         * { box-sizing: border-box; }

@@ -1,14 +1,14 @@
-/// The looks of the pages, put together from their parts, and their colours by meaning.
+/// The style sheets of the pages, assembled from their parts, and the semantic colours.
 ///
-/// No font or image is loaded. Colour alone never carries a meaning; there is always a word, a sign or a pattern too.
+/// No font or image is loaded. Colour alone never carries a meaning; there is always a word, a symbol or a pattern too.
 enum Style {
     static let report = [colours, text, figures].joined(separator: "\n")
     static let index = [colours, text, runs].joined(separator: "\n")
 
-    /// How many colours there are for kinds of faults; more kinds share them.
+    /// The number of colours for kinds of faults. Further kinds reuse them.
     static let faultColourCount = 8
 
-    /// Outcomes are blue, orange and violet, which people who confuse red and green still tell apart.
+    /// Outcomes are blue, orange and violet, which readers with red-green colour blindness can distinguish.
     static let colours = """
         :root {
           --paper: #ffffff; --panel: #f4f5f7; --ink: #1b1f24; --quiet: #5c6570; --line: #dfe3e8; --link: #0a58ca;

@@ -2,14 +2,15 @@ import ArgumentParser
 import ClusterTools
 import Harness
 
-/// `mneme-jepsen agents` plays `AgentsCase`.
+/// `mneme-jepsen agents`: runs `AgentsCase`.
 struct AgentsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "agents", abstract: "Start many `mneme mcp` on one empty directory, and kill them and their node.")
+        commandName: "agents",
+        abstract: "Start many `mneme mcp` processes on one empty directory, and kill them and their node.")
 
     @OptionGroup var common: CommonOptions
-    @Option(help: "Processes, 1 to 50.") var agents = 10
-    @Option(help: "Memories that each of them stores, 10 to 2000.") var memories = 1_000
+    @Option(help: "Number of agent processes, 1 to 50.") var agents = 10
+    @Option(help: "Number of memories that each agent stores, 10 to 2000.") var memories = 1_000
 
     func run() async throws {
         guard (1...50).contains(agents), (10...2_000).contains(memories) else {

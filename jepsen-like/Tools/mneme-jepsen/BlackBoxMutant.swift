@@ -1,28 +1,28 @@
-/// Bugs of the nodes that clients can see, and where to look for each.
+/// A deliberate bug that clients can observe, with the workload and faults that expose it fastest.
 ///
-/// Each has the workload and faults under which it shows soonest. The run knows nothing of the mutant, so the same run
-/// without it must pass.
+/// The checkers do not know about the mutant, so the same run without it must pass.
 struct BlackBoxMutant {
     var label: String
     var workload: String
     var faults: [String]
     var nodes = 3
-    /// Every fault happens at least once, however short this is; what a run does not show the next one may.
+    /// The duration of one run. Every fault is injected at least once however short it is, and a later run may catch
+    /// what this one misses.
     var seconds = 8
-    /// What every node is started with.
+    /// Additional flags for every node.
     var serveArguments: [String] = []
-    /// Places of the nodes that have the bug; nil: all.
+    /// The indices of the nodes that have the bug, or nil for all nodes.
     var places: Set<Int>?
-    /// The nodes are right, and the clients have it.
+    /// Whether the bug is in the clients instead of the nodes.
     var isOfClients = false
-    /// Operations a second, where the usual rate is too much.
+    /// Operations per second, if the default rate is too high.
     var rate: Int?
 
     var needsModel: Bool { workload == "meaning" }
 
     static let all = elections + reads + disks + logs + snapshots + store + promises + rules + keys
 
-    /// Checkpoints come every second or two, and little is kept below them.
+    /// Flags that cause a checkpoint every second or two and retain few log entries before it.
     private static let smallLogs = ["--keep-entries", "50", "--checkpoint-bytes", "65536"]
 
     private static let elections = [
@@ -35,12 +35,12 @@ struct BlackBoxMutant {
     private static let reads = [
         BlackBoxMutant(label: "M07", workload: "register", faults: ["lame-handover"]),
         BlackBoxMutant(label: "M15", workload: "register", faults: ["stale-leader"]),
-        // Needs a follower that stays with the old leader.
+        // Needs a follower that stays connected to the old leader.
         BlackBoxMutant(label: "M16", workload: "register", faults: ["stale-leader"], nodes: 5),
-        // On slow links a question is repeated before its answer comes.
+        // On slow links, a request is resent before its response arrives.
         BlackBoxMutant(label: "M17", workload: "register", faults: ["lame-handover"]),
         BlackBoxMutant(label: "M18", workload: "leases", faults: ["late-cut"]),
-        // Nothing is applied before it is on the node's own disk, so a slow disk makes a node lag.
+        // A node applies an entry only after it is on its own disk, so a slow disk makes the node lag.
         BlackBoxMutant(label: "M19", workload: "register", faults: ["disk-stall"]),
     ]
 
@@ -106,7 +106,7 @@ struct BlackBoxMutant {
         BlackBoxMutant(label: "M43", workload: "memories", faults: []),
         BlackBoxMutant(label: "M45", workload: "governance", faults: []),
         BlackBoxMutant(label: "M46", workload: "bank", faults: ["kill"], isOfClients: true),
-        // An older build among newer ones.
+        // Simulates one node on an older build.
         BlackBoxMutant(label: "M47", workload: "governance", faults: [], places: [2]),
     ]
 }

@@ -1,4 +1,4 @@
-// `mneme-jepsen chaos`, `matrix` and `power`: many runs at once.
+// The `chaos`, `matrix` and `power` commands, which run many workloads or many faults in one go.
 
 import ArgumentParser
 import ClusterTools
@@ -6,10 +6,11 @@ import Harness
 
 struct ChaosCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "chaos", abstract: "Five minutes of everything: other workloads and faults in each run.")
+        commandName: "chaos",
+        abstract: "Run a five-minute overall test, with a different workload and faults in each run.")
 
     @OptionGroup var common: CommonOptions
-    @Option(help: "Seconds with faults in each of the eight runs.")
+    @Option(help: "Duration of the fault phase in each of the eight runs, in seconds.")
     var seconds = 25
 
     func run() async throws {
@@ -23,12 +24,12 @@ struct ChaosCommand: AsyncParsableCommand {
             cells.map { Self.possible($0, common) })
     }
 
-    /// In namespaces there is no proxy, and webhooks do not reach this process.
+    /// Adapts a cell to `--namespaces`, where there is no proxy and webhooks cannot reach this process.
     private static func possible(_ cell: Campaign.Cell, _ common: CommonOptions) -> Campaign.Cell {
         guard common.namespaces else { return cell }
         var cell = cell
         cell.mix.faults.removeAll(where: Nemeses.needsProxy)
-        // Some mixes are the proxy's altogether; a run without any fault would be none of chaos.
+        // Some mixes consist only of proxy faults. Use disk faults instead of running without any.
         if cell.mix.faults.isEmpty, let disks = FaultMix.all.first(where: { $0.name == "disks" }) { cell.mix = disks }
         if cell.workload == "watch" { cell.workload = "sessions" }
         return cell
@@ -37,14 +38,14 @@ struct ChaosCommand: AsyncParsableCommand {
 
 struct MatrixCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "matrix", abstract: "Every workload under every mix of faults.")
+        commandName: "matrix", abstract: "Run every workload under every fault mix.")
 
     @OptionGroup var common: CommonOptions
-    @Option(help: "Seconds with faults in each run.")
+    @Option(help: "Duration of the fault phase in each run, in seconds.")
     var seconds = 40
-    @Option(help: "Workloads, separated by commas. (default: all)")
+    @Option(help: "Comma-separated workloads. (default: all)")
     var workloads: String?
-    @Option(help: "Mixes of faults, separated by commas. (default: all)")
+    @Option(help: "Comma-separated fault mixes. (default: all)")
     var mixes: String?
 
     func run() async throws {
@@ -56,7 +57,7 @@ struct MatrixCommand: AsyncParsableCommand {
                 mixes: FaultMix.all.filter { chosen?.contains($0.name) ?? true }))
     }
 
-    /// Without a model nothing can be asked by meaning alone.
+    /// Returns all workloads, except `meaning` if there is no embedding model.
     private static func possible(_ common: CommonOptions) -> [String] {
         Workloads.all.map(\.name).filter { $0 != "meaning" || common.model != nil }
     }
@@ -65,12 +66,12 @@ struct MatrixCommand: AsyncParsableCommand {
 struct PowerCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "power",
-        abstract: "Cut the power of all nodes at once, again and again, and look for every acknowledged write.")
+        abstract: "Repeatedly cut the power of all nodes at once, and check that no acknowledged write is lost.")
 
     @OptionGroup var common: CommonOptions
-    @Option(help: "Cuts that have to take away something that was not synced; at most twice as many are tried.")
+    @Option(help: "Number of power cuts that must discard unsynced data; at most twice as many are tried.")
     var cycles = 100
-    @Option(help: "What clients do meanwhile.")
+    @Option(help: "Workload to run during the power cuts.")
     var workload = "set"
 
     func run() async throws {
@@ -83,8 +84,11 @@ struct PowerCommand: AsyncParsableCommand {
         let result = try await Runner.run(options, console: console)
         if let cuts = result.faults["blackout"] {
             console.line(
-                "power was cut \(cuts.strikes) times for all nodes at once; "
-                    + "\(cuts.proven) times something was lost that had not been synced")
+                """
+                power was cut \(cuts.strikes) times for all nodes at once; \(cuts.proven) of the cuts discarded \
+                unsynced data
+                """
+            )
         }
         Runner.tell(result, console: console)
         if result.verdict == .invalid { throw ExitCode.broken }

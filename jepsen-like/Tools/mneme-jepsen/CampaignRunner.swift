@@ -5,9 +5,7 @@ import Harness
 import HistoryCheckers
 import Posix
 
-/// Runs cell after cell and prints a line for each.
-///
-/// The table is also available as Markdown.
+/// Runs the cells of a campaign in sequence, and prints a line for each and a Markdown table of recovery times.
 struct CampaignRunner {
     let common: CommonOptions
     let seconds: Int
@@ -92,12 +90,15 @@ struct CampaignRunner {
             texts += judgement.doubts.prefix(2).map { "\(judgement.name) unknown: \($0.text.prefix(300))" }
         }
         return texts + [
-            "again: mneme-jepsen \(row.result?.options.command ?? "run --workload \(row.cell.workload) --seed \(row.seed)")"
+            """
+            to repeat: mneme-jepsen \
+            \(row.result?.options.command ?? "run --workload \(row.cell.workload) --seed \(row.seed)")
+            """
         ]
     }
 }
 
-/// How long clients waited after each kind of fault, over all runs.
+/// The time until the first successful operation after each kind of fault, over all runs.
 struct RecoveryTable {
     private var samples: [String: [Int64]] = [:]
     private var strikes: [String: Int] = [:]

@@ -3,22 +3,23 @@ import ClusterTools
 import Harness
 import Posix
 
-/// `mneme-jepsen cases`: S1 to S24 and D1 to D6, one after the other.
+/// `mneme-jepsen cases`: runs the named cases S1 to S24 and D1 to D6 in sequence.
 struct CasesCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cases",
         abstract:
-            "Play named situations: those in which ai-memory v0.6.3 loses or mixes up memories, and damaged disks.")
+            "Run scripted cases: situations in which ai-memory v0.6.3 loses or mixes up memories, and disk damage.")
 
     @OptionGroup var common: CommonOptions
-    @Option(help: "Cases, separated by commas, such as S5,S8. (default: all)")
+    @Option(help: "Comma-separated cases, such as S5,S8. (default: all)")
     var only: String?
-    @Flag(help: "End with a table in Markdown.")
+    @Flag(help: "Print a Markdown table at the end.")
     var markdown = false
 
     func run() async throws {
         guard !common.namespaces else {
-            throw ValidationError("--namespaces: these cases hold single messages back, which only the proxy can do")
+            throw ValidationError(
+                "--namespaces is not supported: these cases hold back single messages, which only the proxy can do")
         }
         let numbers = try Selection.of(only, from: NamedCase.all.map(\.number), flag: "--only")
         let chosen = NamedCase.all.filter { numbers?.contains($0.number) ?? true }
@@ -38,20 +39,20 @@ struct CasesCommand: AsyncParsableCommand {
             return results
         }
         if let signal {
-            Console.error("interrupted; every process is stopped and every file of the nodes removed")
+            Console.error("interrupted; all nodes were stopped and their files removed")
             throw ExitCode(128 + signal)
         }
         if markdown { console.line("\n" + Self.table(chosen, results)) }
         let broken = results.count { if case .broken = $0.failure { true } else { false } }
         let unprovoked = results.count { $0.failure != nil } - broken
         console.line("\(results.count) cases, \(broken) broken, \(unprovoked) not provoked")
-        if broken + unprovoked > 0 { console.line("histories, data and logs of these: \(common.results)/case-…") }
+        if broken + unprovoked > 0 { console.line("histories, data and logs of these cases: \(common.results)/case-…") }
         if broken > 0 { throw ExitCode.broken }
         if unprovoked > 0 { throw ExitCode.undecided }
     }
 
-    /// A situation that did not come about says nothing, and on a busy machine a moment is easily missed: then it is
-    /// played again, on a new cluster.
+    /// The number of attempts, each on a new cluster, for a case that fails to set up its situation. On a busy machine
+    /// the timing is easy to miss.
     private static let triesMax = 3
 
     private static func play(_ scenario: NamedCase, _ options: RunOptions, _ console: Console) async -> CaseResult {
@@ -94,7 +95,7 @@ struct CasesCommand: AsyncParsableCommand {
     private static func table(_ cases: [NamedCase], _ results: [CaseResult]) -> String {
         var lines = ["| | situation | ai-memory v0.6.3 | Mneme | ms |", "|---|---|---|---|---:|"]
         for (scenario, result) in zip(cases, results) {
-            // A bar would end the cell.
+            // Escape "|", which would end the table cell.
             let verdict = verdict(result).split(separator: "\n")[0].replacing("|", with: "\\|")
             lines.append(
                 "| \(scenario.number) | \(scenario.title) | \(scenario.before) | \(verdict) | \(result.milliseconds) |")

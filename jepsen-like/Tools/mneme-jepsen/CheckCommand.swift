@@ -4,24 +4,25 @@ import Foundation
 import Harness
 import HistoryCheckers
 
-/// `mneme-jepsen check`: judges a history that is in a file.
+/// `mneme-jepsen check`: checks histories that are stored in files.
 ///
-/// It chooses the judges for a history that does not say what it is.
+/// If a history does not name its workload, the checkers are inferred from its operations.
 struct CheckCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "check", abstract: "Judge a stored history again, also one written by others.",
+        commandName: "check", abstract: "Check a stored history, including one from another harness.",
         discussion: """
-            Takes the JSON lines of this harness, EDN as other checkers write it (one map for each operation), and the
-            plain log of register operations that histories of etcd come in. Without --workload, histories of others are
-            judged as transactions over lists, sets or counters when that is what they hold, and else as registers, which
-            held nil at first unless --initial says otherwise. What a missing part of the history may explain is unknown,
-            not broken.
+            Accepts this harness's JSON lines, EDN as other checkers write it (one map per operation), and the plain
+            register log in which etcd histories are published. Without --workload, a history from another harness is
+            checked as list-append transactions, sets or counters if it contains those operations, and otherwise as
+            registers. Registers start as nil unless --initial is given. An anomaly that a missing part of the history
+            could explain is reported as unknown, not as a violation.
             """)
 
-    @Argument(help: "Files.") var files: [String]
-    @Option(help: "The workload whose judges to use. (default: what the file says)") var workload: String?
-    @Option(help: "What the registers of others held at first, such as 0. (default: nil)") var initial: String?
-    @Flag(help: "Print the history as EDN instead of judging it.") var edn = false
+    @Argument(help: "History files.") var files: [String]
+    @Option(help: "Workload whose checkers to use. (default: the one named in the file)") var workload: String?
+    @Option(help: "Initial value of the registers in a history from another harness, such as 0. (default: nil)")
+    var initial: String?
+    @Flag(help: "Print the history as EDN instead of checking it.") var edn = false
 
     func validate() throws {
         guard let initial else { return }
@@ -48,26 +49,26 @@ struct CheckCommand: AsyncParsableCommand {
             let name = try workload ?? history.header["workload"]?.stringValue ?? Self.guess(history, file)
             let isForeign = history.header.isEmpty
             if initial != nil, !isForeign || name != "register" {
-                throw ValidationError("\(file): --initial is for the registers of other harnesses")
+                throw ValidationError("\(file): --initial applies only to register histories from other harnesses")
             }
-            let judges = HistoryJudges(workload: try Workloads.named(name))
+            let checkers = HistoryJudges(workload: try Workloads.named(name))
             let judgements: [Judgement]
             if isForeign {
-                judgements = judges.judgeForeign(history, initialValue: initialValue)
+                judgements = checkers.judgeForeign(history, initialValue: initialValue)
             } else {
-                judgements = judges.judge(history.events).judgements
+                judgements = checkers.judge(history.events).judgements
             }
             var result = judgements.overallResult
-            // What only the run itself could see, such as crashes, is taken from its own verdicts.
+            // Results that only the live run could produce, such as crashes, are taken from those stored in the file.
             for stored in history.verdicts?.arrayValue ?? [] {
                 let name = stored["name"]?.stringValue ?? ""
-                let said = stored["result"]?.stringValue.flatMap(Judgement.Result.init) ?? .valid
-                guard said != .valid, !judgements.contains(where: { $0.name == name }) else { continue }
-                print("  \(name): \(said.rawValue), as the run itself said")
-                if result != .invalid { result = said }
+                let recorded = stored["result"]?.stringValue.flatMap(Judgement.Result.init) ?? .valid
+                guard recorded != .valid, !judgements.contains(where: { $0.name == name }) else { continue }
+                print("  \(name): \(recorded.rawValue), as recorded by the run")
+                if result != .invalid { result = recorded }
             }
             if !isForeign, history.verdicts == nil {
-                print("  the run never came to its own verdicts: nobody looked at its nodes and faults")
+                print("  the run did not record its results, so its nodes and faults were not checked")
                 if result == .valid { result = .unknown }
             }
             print("\(file): \(result.rawValue) (\(name), \(history.events.count) events)")
@@ -86,11 +87,11 @@ struct CheckCommand: AsyncParsableCommand {
         let functions = Set(events.map(\.function))
         if functions.contains("txn") { return "list-append" }
         if functions.contains("add") {
-            let answers = events.lazy.filter { $0.kind == .ok && $0.function == "read" }
-            return answers.contains { $0.value.arrayValue != nil } ? "set" : "counter"
+            let reads = events.lazy.filter { $0.kind == .ok && $0.function == "read" }
+            return reads.contains { $0.value.arrayValue != nil } ? "set" : "counter"
         }
         if let other = functions.subtracting(["read", "write", "cas"]).min() {
-            throw ValidationError("\(file): no judge is known for \"\(other)\"; name one with --workload")
+            throw ValidationError("\(file): no checker is known for \"\(other)\"; choose one with --workload")
         }
         return "register"
     }

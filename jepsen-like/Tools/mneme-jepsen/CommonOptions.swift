@@ -4,40 +4,40 @@ import Foundation
 import Harness
 import Posix
 
-/// Flags that every command with a cluster has.
+/// The flags shared by all commands that start a cluster.
 ///
-/// They locate the executable under test, the preload libraries and the directory of results.
+/// They also locate the executable under test, the preload libraries and the results directory.
 struct CommonOptions: ParsableArguments {
-    @Option(help: "Executable of the nodes. (default: mneme beside this program)")
+    @Option(help: "Node executable to test. (default: mneme in this program's directory)")
     var mneme: String?
-    @Option(help: "Where histories and reports go; one directory for each run is made in it.")
+    @Option(help: "Directory for histories and reports, with one subdirectory per run.")
     var results = ".build/jepsen"
-    @Option(help: "Repeats the same choices. (default: another one each time)")
+    @Option(help: "Random seed, to repeat the same choices. (default: random)")
     var seed: UInt64?
-    @Option(help: "Nodes that found the cluster, 1 to 9.")
+    @Option(help: "Number of nodes in the initial cluster, 1 to 9.")
     var nodes = 5
-    @Option(help: "Operations a second of all clients together.")
+    @Option(help: "Total operations per second of all clients.")
     var rate = 150
-    @Option(help: "Clients, 1 to 200.")
+    @Option(help: "Number of clients, 1 to 200.")
     var clients = 10
-    @Option(help: "Directory of the embedding model, for searches by meaning. (default: none)")
+    @Option(help: "Directory of the embedding model, for vector search. (default: none)")
     var model: String?
-    @Option(help: "An earlier build that half of the nodes begin with.")
+    @Option(help: "Executable of an earlier build on which half of the nodes start.")
     var otherMneme: String?
-    @Option(help: ArgumentHelp("Begin with so much data, on disks that hold 2.5 times the data.", valueName: "MiB"))
+    @Option(help: ArgumentHelp("Preload this much data, on disks that hold 2.5 times the data.", valueName: "MiB"))
     var smallDisks: Int?
-    @Flag(help: "Cut the kernel's own network between namespaces instead of a proxy; needs root.")
+    @Flag(help: "Partition with network namespaces and packet filters instead of the proxy; needs root.")
     var namespaces = false
-    @Flag(help: "Nodes speak mutual TLS with each other, and TLS with clients.")
+    @Flag(help: "Use mutual TLS between nodes, and TLS for clients.")
     var tls = false
-    @Flag(help: "Keep data and logs of the nodes also when nothing was found.")
+    @Flag(help: "Keep the nodes' data and logs even if the run passes.")
     var keep = false
-    @Flag(help: "The nodes are a test build (MNEME_MUTANTS=1), which the fault 'failpoint' needs.")
+    @Flag(help: "The executable is a test build (MNEME_MUTANTS=1), which the 'failpoint' fault requires.")
     var testBuild = false
 
     var executableDirectory: String { (SystemText.ownExecutable() as NSString).deletingLastPathComponent }
 
-    /// - Parameter name: of the run's own directory.
+    /// - Parameter name: The name of the run's subdirectory in `results`.
     func runOptions(workload: String, faults: [String], seed: UInt64, name: String) throws -> RunOptions {
         let executable = mneme ?? executableDirectory + "/mneme"
         guard FileManager.default.isExecutableFile(atPath: executable) else {
@@ -64,7 +64,7 @@ struct CommonOptions: ParsableArguments {
     func freshSeed() -> UInt64 { seed ?? UInt64.random(in: 1...999_999_999) }
 }
 
-/// The exit code that a verdict stands for.
+/// The exit codes for a violation, an inconclusive run and a failure of the harness.
 extension ExitCode {
     static let broken = ExitCode(1)
     static let undecided = ExitCode(2)

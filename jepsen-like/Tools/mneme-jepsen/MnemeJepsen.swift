@@ -2,30 +2,30 @@ import ArgumentParser
 import ClusterTools
 import Harness
 
-/// `mneme-jepsen`: breaks real clusters and judges what their clients saw.
+/// `mneme-jepsen`: injects faults into real clusters and checks the histories that their clients observed.
 ///
-/// This is only the command line; knowledge of databases, faults and judges belongs elsewhere.
+/// This target contains only the command line. Databases, nemeses and checkers belong in other targets.
 @main
 struct MnemeJepsen: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "mneme-jepsen",
-        abstract: "Run real nodes, hurt them, and check that every promise was kept.",
+        abstract: "Run real nodes, inject faults, and check that every guarantee holds.",
         discussion: """
             Examples:
-              mneme-jepsen chaos                                     # five minutes of everything
+              mneme-jepsen chaos                                     # five-minute overall test
               mneme-jepsen run --workload bank --faults kill,partition --seconds 30
-              mneme-jepsen check history.jsonl                       # judges a stored history again, also one in EDN
-              mneme-jepsen list                                      # workloads and faults
+              mneme-jepsen check history.jsonl                       # check a stored history (JSON lines or EDN)
+              mneme-jepsen list                                      # list the workloads and faults
 
-            Exit codes: 0 every promise held; 1 one was broken; 2 nobody can tell, because something could not be checked;
-            64 a wrong command line; 70 the harness itself failed.
+            Exit codes: 0 passed; 1 a guarantee was violated; 2 inconclusive, because something could not be checked;
+            64 invalid command line; 70 the harness itself failed.
             """,
         subcommands: [
             ChaosCommand.self, RunCommand.self, MatrixCommand.self, PowerCommand.self, CasesCommand.self,
             CheckCommand.self, SabotageCommand.self, MutantsCommand.self, ListCommand.self, AgentsCommand.self,
         ])
 
-    /// A harness that failed must not end like one that found something.
+    /// Gives a failure of the harness its own exit code, so that it cannot be mistaken for a violation.
     static func main() async {
         do {
             var command = try parseAsRoot()
@@ -44,7 +44,7 @@ struct MnemeJepsen: AsyncParsableCommand {
 }
 
 struct ListCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "list", abstract: "Name the workloads and the faults.")
+    static let configuration = CommandConfiguration(commandName: "list", abstract: "List the workloads and faults.")
 
     func run() {
         print("Workloads:")

@@ -3,20 +3,21 @@ import ClusterTools
 import Harness
 import HistoryCheckers
 
-/// `mneme-jepsen mutants`: nodes with a bug on purpose, which the harness has to find from outside.
+/// `mneme-jepsen mutants`: enables deliberate bugs in the nodes, which the harness must detect from the outside.
 ///
-/// An attempt is as many runs as fit into its time. The mutant counts as caught when one of them fails.
+/// An attempt repeats runs until its time is up. The mutant counts as caught when one of them fails.
 struct MutantsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "mutants",
-        abstract: "Run a test build of the nodes with one bug after another, and see that clients notice.",
-        discussion: "--mneme has to be an executable that was built with MNEME_MUTANTS=1; see 'make mutants-real'.")
+        abstract: "Run a test build with one deliberate bug at a time, and check that each is detected.",
+        discussion: "--mneme must be an executable built with MNEME_MUTANTS=1; see 'make mutants-real'.")
 
     @OptionGroup var common: CommonOptions
-    @Option(help: "Mutants, separated by commas. (default: all that clients can see)") var only: String?
-    @Option(help: "Attempts at each.") var attempts = 1
-    @Option(help: "Minutes for one attempt.") var minutes = 10
-    @Flag(help: "The same runs without any bug: each has to pass, or what is caught says nothing.") var control = false
+    @Option(help: "Comma-separated mutants. (default: all that clients can observe)") var only: String?
+    @Option(help: "Number of attempts per mutant.") var attempts = 1
+    @Option(help: "Time limit of one attempt, in minutes.") var minutes = 10
+    @Flag(help: "Repeat the runs without any bug; each must pass, or a caught mutant proves nothing.") var control =
+        false
 
     func run() async throws {
         let console = Console()
@@ -25,7 +26,7 @@ struct MutantsCommand: AsyncParsableCommand {
         var survivors: [String] = []
         for mutant in BlackBoxMutant.all where wanted?.contains(mutant.label) ?? true {
             if mutant.needsModel, common.model == nil {
-                console.line("\(mutant.label.padded(5)) skipped: it shows only with --model")
+                console.line("\(mutant.label.padded(5)) skipped: needs --model")
                 skipped += 1
                 continue
             }
@@ -44,12 +45,12 @@ struct MutantsCommand: AsyncParsableCommand {
             if caught * 10 < attempts * 9 { survivors.append("\(mutant.label) \(caught)/\(attempts)") }
         }
         guard survivors.isEmpty else {
-            let what = control ? "did not pass without a bug" : "too often unseen"
+            let what = control ? "did not pass without a bug" : "missed too often"
             console.line("\(what): \(survivors.joined(separator: ", "))")
             throw ExitCode.broken
         }
         guard skipped == 0 else {
-            console.line("nothing is known of \(skipped) that were skipped")
+            console.line("inconclusive: \(skipped) mutants were skipped")
             throw ExitCode.undecided
         }
         console.line(control ? "every run without a bug passed" : "every mutant was caught")
@@ -69,7 +70,7 @@ struct MutantsCommand: AsyncParsableCommand {
         return isSound
     }
 
-    /// - Returns: what gave it away; nil when nothing did in time.
+    /// Repeats runs until one detects the mutant. Returns the violation, or nil if time runs out.
     private func attack(_ mutant: BlackBoxMutant, _ console: Console) async throws -> String? {
         let deadline = ContinuousClock.now + .seconds(60 * minutes)
         while ContinuousClock.now < deadline {
@@ -91,12 +92,12 @@ struct MutantsCommand: AsyncParsableCommand {
         options.isTestBuild = true
         options.rate = mutant.rate ?? common.rate
         options.serveArguments = mutant.serveArguments
-        // Where nothing is asked by meaning, embedding would only keep the processors busy.
+        // Without vector search, computing embeddings would only waste CPU time.
         options.modelDirectory = mutant.needsModel ? common.model : nil
         return options
     }
 
-    /// The first broken promise, in one line.
+    /// Returns the first violation as one line.
     private static func alarm(in result: RunResult) -> String? {
         guard let judgement = result.judgements.first(where: { $0.result == .invalid }) else { return nil }
         let text = judgement.violations.first?.text.split(separator: "\n").first.map(String.init) ?? ""

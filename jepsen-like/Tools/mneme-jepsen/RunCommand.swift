@@ -2,29 +2,29 @@ import ArgumentParser
 import ClusterTools
 import Harness
 
-/// `mneme-jepsen run`: one workload under some faults.
+/// `mneme-jepsen run`: runs one workload under the given faults.
 struct RunCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "run", abstract: "Run one workload under some faults, and judge it.")
+        commandName: "run", abstract: "Run one workload under the given faults, and check its history.")
 
     @OptionGroup var common: CommonOptions
-    @Option(help: "What clients do; see 'mneme-jepsen list'.")
+    @Option(help: "Workload to run; see 'mneme-jepsen list'.")
     var workload = "register"
-    @Option(help: "Kinds of faults, separated by commas, or 'none'.")
+    @Option(help: "Comma-separated faults, or 'none'.")
     var faults = "kill,pause,partition"
-    @Option(help: "Seconds with faults.")
+    @Option(help: "Duration of the fault phase, in seconds.")
     var seconds = 30
-    @Option(help: "mneme or etcd.")
+    @Option(help: "Database to test: mneme or etcd.")
     var database = "mneme"
-    @Flag(help: "etcd only: reads that its documentation calls possibly stale.")
+    @Flag(help: "etcd only: use serializable reads, which may be stale.")
     var serializableReads = false
-    @Option(help: ArgumentHelp("A bug of the nodes, which have to be a test build: M01 to M91.", visibility: .hidden))
+    @Option(help: ArgumentHelp("Deliberate bug to enable in a test build: M01 to M91.", visibility: .hidden))
     var mutant: String?
-    @Option(help: ArgumentHelp("Numbers of the nodes that have it. (default: all)", visibility: .hidden))
+    @Option(help: ArgumentHelp("Numbers of the nodes that have the bug. (default: all)", visibility: .hidden))
     var mutantNodes: String?
-    @Flag(help: ArgumentHelp("Clients take a lost answer for a failure.", visibility: .hidden))
+    @Flag(help: ArgumentHelp("Make clients treat a lost response as a failure.", visibility: .hidden))
     var clientMutant = false
-    @Option(help: ArgumentHelp("A way in which the harness is wrong: H1 to H12.", visibility: .hidden))
+    @Option(help: ArgumentHelp("Deliberate bug to enable in the harness: H1 to H12.", visibility: .hidden))
     var sabotage: String?
 
     func run() async throws {

@@ -5,9 +5,9 @@ import Harness
 import HistoryCheckers
 import Posix
 
-/// Runs with a person in front of them: signals end a run in order, and the end is told in words.
+/// Performs a run interactively: a signal stops it cleanly, and the result is printed to the console.
 enum Runner {
-    /// - Throws: `ExitCode` after an interruption, or when the harness itself failed.
+    /// - Throws: `ExitCode` after an interruption, or if the harness itself failed.
     static func run(_ options: RunOptions, console: Console, isQuiet: Bool = false) async throws -> RunResult {
         let (outcome, signal) = await SignalTrap.run {
             () async -> Result<RunResult, HarnessError> in
@@ -18,7 +18,7 @@ enum Runner {
             }
         }
         if let signal {
-            Console.error("interrupted; every process is stopped and every file of the nodes removed")
+            Console.error("interrupted; all nodes were stopped and their files removed")
             throw ExitCode(128 + signal)
         }
         switch outcome {
@@ -42,7 +42,7 @@ enum Runner {
             "\(result.calls) operations, \(result.acknowledged) acknowledged; "
                 + "faults that happened: \(faults.isEmpty ? "none" : faults)"
         )
-        // Nodes that never started leave none.
+        // There is no report if the nodes never started.
         let report = "\(result.options.directory)/report.html"
         if FileManager.default.fileExists(atPath: report) { console.line("report: \(report)") }
         switch result.verdict {

@@ -3,35 +3,35 @@ import ClusterTools
 import Harness
 import HistoryCheckers
 
-/// `mneme-jepsen sabotage`: the harness is made wrong in twelve ways, and each has to show.
+/// `mneme-jepsen sabotage`: enables each of twelve deliberate bugs in the harness, and checks that each is detected.
 ///
-/// Each sabotage gets the run in which it is most likely to show.
+/// Each bug gets the run that is most likely to expose it.
 struct SabotageCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "sabotage",
-        abstract: "Make the harness itself wrong, in one way after another, and see that no such run passes.")
+        abstract: "Enable one deliberate bug in the harness at a time, and check that no such run passes.")
 
     @OptionGroup var common: CommonOptions
 
     func run() async throws {
         let console = Console()
         var missed = 0
-        for way in Sabotage.allCases {
+        for sabotage in Sabotage.allCases {
             var options = try common.runOptions(
-                workload: "register", faults: Self.faults(way), seed: common.freshSeed(),
-                name: "sabotage-\(way.rawValue)")
+                workload: "register", faults: Self.faults(sabotage), seed: common.freshSeed(),
+                name: "sabotage-\(sabotage.rawValue)")
             options.seconds = 8
             options.nodes = 3
-            options.sabotage = way
-            if way == .unknownAsFailed {
-                // It shows only in a write that took effect, was not answered, and is read later: many writes are under way
-                // when a leader dies or hears nobody, and a set is read as a whole at the end.
+            options.sabotage = sabotage
+            if sabotage == .unknownAsFailed {
+                // This bug shows only when a write takes effect without a response and is read later. A high rate keeps
+                // many writes in flight when a leader is killed or isolated, and the whole set is read at the end.
                 options.workload = "set"
                 options.seconds = 30
                 options.rate = max(options.rate, 400)
                 options.quietMilliseconds = 300
             }
-            if way == .skippedCountsAsDone { options.database = .etcd }
+            if sabotage == .skippedCountsAsDone { options.database = .etcd }
             let result = try await Runner.run(options, console: console)
             let reason = result.judgements.flatMap { judgement in
                 (judgement.violations + judgement.doubts).map {
@@ -41,16 +41,20 @@ struct SabotageCommand: AsyncParsableCommand {
             let isSeen = result.verdict != .valid
             missed += isSeen ? 0 : 1
             console.line(
-                "\(way.rawValue.padded(4)) \("\(way)".padded(22)) \(isSeen ? "noticed" : "MISSED ") \(reason ?? "")")
+                """
+                \(sabotage.rawValue.padded(4)) \("\(sabotage)".padded(22)) \(isSeen ? "noticed" : "MISSED ") \
+                \(reason ?? "")
+                """
+            )
         }
         guard missed == 0 else { throw ExitCode.broken }
     }
 
-    private static func faults(_ way: Sabotage) -> [String] {
-        switch way {
+    private static func faults(_ sabotage: Sabotage) -> [String] {
+        switch sabotage {
         case .idlePartitions: ["partition"]
         case .missingShim: ["power"]
-        // etcd cannot be given another clock.
+        // The clock fault is skipped on etcd, which cannot load the clock shim.
         case .skippedCountsAsDone: ["clock"]
         case .unknownAsFailed: ["kill", "partition", "pause"]
         case .deadTargets, .blindJudges, .lateInvocations, .onlyReads, .oneFinalReader, .tiredSearch,
